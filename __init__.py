@@ -15,12 +15,13 @@ from importlib import import_module
 from importlib.abc import InspectLoader, MetaPathFinder
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
+from pathlib import Path
 from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from kubeproof.conformance.library.functions import check, explore, prove, schedule, simulate
-    from kubeproof.conformance.systems.control_plane.operator import operator_model
+    from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
 
 IMPORTED_AT = time.time()
 """Files that are newer may differ from the code that runs."""
@@ -87,6 +88,14 @@ MOVED = {
     "conformance.scenarios.systems.raft_nodes": "conformance.nodes.models.raft_nodes",
     "conformance.scenarios.systems.register": "conformance.systems.examples.register",
     "conformance.scenarios.systems.two_phase_commit": "conformance.systems.examples.two_phase_commit",
+    "conformance.systems.control_plane": "conformance.systems.kubernetes.model",
+    "conformance.systems.control_plane.refinement": "conformance.systems.kubernetes.refinement",
+    "conformance.systems.cluster": "conformance.systems.kubernetes.simulation",
+    "conformance.systems.kubernetes": "conformance.systems.kubernetes.logs",
+    "conformance.systems.apiserver": "conformance.systems.kubernetes.answers.apiserver",
+    "conformance.systems.scheduler": "conformance.systems.kubernetes.answers.scheduler",
+    "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
+    "impl.cluster.control_plane": "impl.control_plane",
     "models.logic.parallel": "conformance.workers.processes",
 }
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
@@ -95,7 +104,7 @@ MOVED = {
 def __getattr__(name: str) -> Any:
     """Import the functions only when they are used: `kubeproof --help` starts fast."""
     if name == "operator_model":
-        return import_module(f"{__name__}.conformance.systems.control_plane.operator").operator_model
+        return import_module(f"{__name__}.conformance.systems.kubernetes.model.operator").operator_model
     if name in __all__:
         return getattr(import_module(f"{__name__}.conformance.library.functions"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
@@ -107,7 +116,9 @@ def moved_to(name: str) -> str | None:
     inside = ""
     while package == __name__ and old:
         if old in MOVED:
-            return f"{package}.{MOVED[old]}{inside}"
+            # A folder that has moved into a subfolder of its own is still there, and so are its other subfolders.
+            is_there = Path(__path__[0], *old.split("."), *inside.split(".")[1:2], "__init__.py").exists()
+            return None if is_there else f"{package}.{MOVED[old]}{inside}"
         old, _, last = old.rpartition(".")
         inside = f".{last}{inside}"
     return None

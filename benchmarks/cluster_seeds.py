@@ -12,8 +12,8 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.cluster.plan import plan_of
-from kubeproof.conformance.systems.cluster.simulate import run_into
+from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
 from kubeproof.conformance.workers.processes import processes
 
 

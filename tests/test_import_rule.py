@@ -107,10 +107,11 @@ def test_traces_are_data() -> None:
 
 
 def folder_of(module: str) -> str | None:
-    """The folder of conformance that a module is in; of the systems, each is one. None if it is elsewhere."""
+    """The folder of conformance that a module is in; each system is one, and each part of Kubernetes. None if it is elsewhere."""
     package, _, inside = module.partition("kubeproof.conformance.")
     parts = inside.split(".")
-    return None if package or not inside else "/".join(parts[: 2 if parts[0] == "systems" else 1])
+    depth = 3 if parts[:2] == ["systems", "kubernetes"] else 2 if parts[0] == "systems" else 1
+    return None if package or not inside else "/".join(parts[:depth])
 
 
 def dependencies(sources: Iterable[tuple[str, str]]) -> dict[str, set[str]]:

@@ -14,16 +14,25 @@ import pytest
 import kubeproof
 from kubeproof.impl import election, raft, store
 
+ELSEWHERE = {old: new for old, new in kubeproof.MOVED.items() if not new.startswith(f"{old}.")}
 
-@pytest.mark.parametrize(("old", "new"), kubeproof.MOVED.items())
+
+@pytest.mark.parametrize(("old", "new"), ELSEWHERE.items())
 def test_old_names_are_the_modules_of_today(old: str, new: str) -> None:
     assert import_module(f"kubeproof.{old}") is import_module(f"kubeproof.{new}")
+
+
+def test_a_folder_that_has_moved_into_itself():
+    old = "kubeproof.conformance.systems.kubernetes"
+    assert import_module(f"{old}.formats") is import_module(f"{old}.logs.formats")
+    assert import_module(f"{old}.model.failover").__name__ == f"{old}.model.failover"
+    assert import_module(old).__name__ == old
 
 
 def test_nothing_is_hidden() -> None:
     """A module that is there under an old name could not be imported."""
     root = Path(kubeproof.__file__).parent
-    paths = [root / old.replace(".", "/") for old in kubeproof.MOVED]
+    paths = [root / old.replace(".", "/") for old in ELSEWHERE]
     assert not [path for path in paths if path.with_suffix(".py").exists() or (path / "__init__.py").exists()]
 
 

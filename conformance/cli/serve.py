@@ -17,7 +17,7 @@ from kubeproof.conformance.cli.output import printable
 from kubeproof.conformance.run.extras import how_to_get
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.systems.cluster.plan import Plan
+    from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 
 NODES_MAX = 250
 """Each node has a number, which is a part of the addresses of its pods."""
@@ -108,7 +108,7 @@ def serve(
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)
     plan = None
     if masters:
-        from kubeproof.conformance.systems.cluster.plan import plan_of
+        from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
 
         plan = plan_of(masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos")
     if etcd:

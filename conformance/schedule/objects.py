@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.apiserver.yaml_bodies import NotYaml, documents
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode

@@ -8,7 +8,7 @@ from hmac import compare_digest
 from typing import Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
-from kubeproof.conformance.systems.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event

@@ -10,7 +10,7 @@ from random import Random
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.impl.client.process import Running, Start
-from kubeproof.impl.cluster.control_plane.components import cloud_of, machines, master
+from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration

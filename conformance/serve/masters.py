@@ -21,11 +21,11 @@ from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS
 from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.pace import Pace, note_fault
-from kubeproof.conformance.systems.cluster.live import ELECTED_MS, Live, LiveCluster
-from kubeproof.conformance.systems.cluster.plan import Plan
+from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
+from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event
-from kubeproof.impl.cluster.control_plane.connection import RemoteWatch
+from kubeproof.impl.control_plane.connection import RemoteWatch
 
 
 class Options(NamedTuple):

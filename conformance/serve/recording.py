@@ -9,9 +9,15 @@ import msgspec
 from msgspec import UNSET, Raw
 
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
-from kubeproof.conformance.systems.apiserver import run_events
-from kubeproof.conformance.systems.apiserver.bodies import shown_body
-from kubeproof.conformance.systems.apiserver.run_events import CompactArgs, Options, RequestArgs, ResponseArgs, WatchEventArgs
+from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
+    CompactArgs,
+    Options,
+    RequestArgs,
+    ResponseArgs,
+    WatchEventArgs,
+)
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
 

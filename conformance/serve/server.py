@@ -23,7 +23,7 @@ from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.apiserver import run_events
+from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.store import Server

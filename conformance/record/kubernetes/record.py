@@ -18,8 +18,8 @@ from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.story import Line, Story, read_story
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.apiserver.normal_form import normal_form
-from kubeproof.conformance.systems.apiserver.references import NothingThere, filled
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
 
 EVERYDAY = str(Path(__file__).with_name("everyday.ndjson"))
 """Requests whose answers do not depend on controllers."""

@@ -9,14 +9,14 @@ from functools import partial
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.serve.etcd.member import CLUSTER
 from kubeproof.conformance.serve.pace import note_fault
-from kubeproof.conformance.systems.cluster.live import ELECTED_MS, FAULT_EVERY_S
-from kubeproof.conformance.systems.cluster.plan import Plan
-from kubeproof.impl.cluster.control_plane.api_server import Unobserved
-from kubeproof.impl.cluster.control_plane.bugs import switched_on
-from kubeproof.impl.cluster.control_plane.cluster import API_SERVER, Cluster, Options
-from kubeproof.impl.cluster.control_plane.etcd import EtcdProcess
-from kubeproof.impl.cluster.control_plane.faults import Faults, Report
-from kubeproof.impl.cluster.control_plane.store_port import StorePort, StoreStream
+from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, FAULT_EVERY_S
+from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
+from kubeproof.impl.control_plane.api_server import Unobserved
+from kubeproof.impl.control_plane.bugs import switched_on
+from kubeproof.impl.control_plane.cluster import API_SERVER, Cluster, Options
+from kubeproof.impl.control_plane.etcd import EtcdProcess
+from kubeproof.impl.control_plane.faults import Faults, Report
+from kubeproof.impl.control_plane.store_port import StorePort, StoreStream
 from kubeproof.impl.etcd.requests import MemberHeader, Request, Response
 from kubeproof.impl.raft.types import NO_ID
 from kubeproof.impl.sim.world import World

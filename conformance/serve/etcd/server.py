@@ -26,7 +26,7 @@ from kubeproof.impl.store import Options as StoreOptions
 from kubeproof.impl.store import Version
 
 if TYPE_CHECKING:  # otherwise one member would wait for the code of a whole cluster
-    from kubeproof.conformance.systems.cluster.plan import Plan
+    from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 
 CLOSING_S = 1
 

@@ -1,1 +1,1 @@
-"""Logs of Kubernetes control planes: audit logs, watches, etcd's events and clients' requests."""
+"""Kubernetes: its model, refinement mappings and simulation, and the checkers of its logs and recorded responses."""

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.record.etcd.server import free_ports
-from kubeproof.conformance.systems.control_plane.objects import LABELS, TEMPLATE
+from kubeproof.conformance.systems.kubernetes.model.objects import LABELS, TEMPLATE
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, REPLICA_SETS, SERVICE_ACCOUNTS
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
 from tests.conformance.serve.server import Cluster

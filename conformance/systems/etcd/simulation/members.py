@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.systems.etcd.recording import Recording
-from kubeproof.impl.cluster.control_plane.etcd import EtcdProcess
-from kubeproof.impl.cluster.control_plane.store_port import StorePort
+from kubeproof.impl.control_plane.etcd import EtcdProcess
+from kubeproof.impl.control_plane.store_port import StorePort
 from kubeproof.impl.etcd.requests import Request, Response
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import StoreError

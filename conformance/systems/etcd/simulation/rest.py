@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.simulation.watchers import Watcher
-from kubeproof.impl.cluster.control_plane.etcd import EtcdProcess
+from kubeproof.impl.control_plane.etcd import EtcdProcess
 from kubeproof.impl.etcd.member import Member
 from kubeproof.impl.store import KeyValue
 

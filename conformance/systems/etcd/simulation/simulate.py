@@ -21,10 +21,10 @@ from kubeproof.conformance.systems.etcd.simulation.plan import LEADER_PAUSE, Pla
 from kubeproof.conformance.systems.etcd.simulation.requests import TTL_S
 from kubeproof.conformance.systems.etcd.simulation.rest import Problem, ended, problems
 from kubeproof.conformance.systems.etcd.simulation.watchers import Watcher
-from kubeproof.impl.cluster.control_plane.api_server import Unobserved
-from kubeproof.impl.cluster.control_plane.bugs import switched_on
-from kubeproof.impl.cluster.control_plane.cluster import API_SERVER, ELECTION_TIMEOUT_MS, SHORT, Cluster, Options
-from kubeproof.impl.cluster.control_plane.faults import Faults
+from kubeproof.impl.control_plane.api_server import Unobserved
+from kubeproof.impl.control_plane.bugs import switched_on
+from kubeproof.impl.control_plane.cluster import API_SERVER, ELECTION_TIMEOUT_MS, SHORT, Cluster, Options
+from kubeproof.impl.control_plane.faults import Faults
 from kubeproof.impl.raft.bugs import KNOWN_BUGS as RAFT_BUGS
 from kubeproof.impl.raft.bugs import Bugs as RaftBugs
 from kubeproof.impl.sim.world import World

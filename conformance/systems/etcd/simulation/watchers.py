@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from kubeproof.conformance.systems.etcd.recording import RecordedStream
 from kubeproof.conformance.systems.etcd.simulation.members import Members
 from kubeproof.conformance.systems.etcd.simulation.requests import KEYS
-from kubeproof.impl.cluster.control_plane.store_port import StoreStream
+from kubeproof.impl.control_plane.store_port import StoreStream
 from kubeproof.impl.store.requests import (
     FROM_KEY,
     INVALID_WATCH_ID,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.impl.cluster.control_plane.api_server import Unobserved
-from kubeproof.impl.cluster.control_plane.bugs import switched_on
-from kubeproof.impl.cluster.control_plane.cluster import API_SERVER, Cluster, Options
+from kubeproof.impl.control_plane.api_server import Unobserved
+from kubeproof.impl.control_plane.bugs import switched_on
+from kubeproof.impl.control_plane.cluster import API_SERVER, Cluster, Options
 from kubeproof.impl.etcd.requests import Request
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store.requests import LeaseGrantRequest, LeaseKeepAliveRequest, LeaseTimeToLiveRequest

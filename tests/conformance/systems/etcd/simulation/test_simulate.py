@@ -14,8 +14,8 @@ from kubeproof.conformance.systems.etcd.simulation.bugs import FOUND, Found
 from kubeproof.conformance.systems.etcd.simulation.plan import FAULTS, Plan, plan_of
 from kubeproof.conformance.systems.etcd.simulation.rest import problems
 from kubeproof.conformance.systems.etcd.simulation.simulate import remake, run_into
-from kubeproof.impl.cluster.control_plane.api_server import Unobserved
-from kubeproof.impl.cluster.control_plane.cluster import API_SERVER, Cluster, Options
+from kubeproof.impl.control_plane.api_server import Unobserved
+from kubeproof.impl.control_plane.cluster import API_SERVER, Cluster, Options
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS

@@ -1,5 +1,0 @@
-"""Simulated control planes: users and faults, then a calm in which everything has to become as it is specified."""
-
-from kubeproof.conformance.systems.cluster.simulate import remake, simulate
-
-__all__ = ["remake", "simulate"]

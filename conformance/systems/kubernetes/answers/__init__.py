@@ -1,0 +1,1 @@
+"""Recorded responses of the real components, which the reference must give, too."""

@@ -1,0 +1,183 @@
+"""Judges recorded answers of an API server: sends the same requests to the reference, and compares the answers."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from random import Random
+from typing import Any, NamedTuple
+
+from msgspec import UNSET, Struct, UnsetType, field
+
+from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference, VersionBetween
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, AnswersProperty, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.list_options import list_options
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.storage import is_exact
+from kubeproof.impl.apiserver.watch import Event, Watch
+
+JSON = "application/json"
+
+
+class Exchange(Struct):
+    """A line: a request with its answer, the end of an open watch, a compaction or a restart."""
+
+    i: int
+    method: str = ""
+    path: str = ""
+    headers: dict[str, str] = {}
+    body: Any = UNSET
+    code: int | UnsetType = UNSET
+    answer: Any = None
+    open_: str = field(name="open", default="")
+    close: str = ""
+    compact: Any = None
+    restart: bool = False
+
+    def __str__(self) -> str:
+        return f"request {self.i}: {self.method} {self.path}" if self.method else f"end of watch {self.close}"
+
+
+class Clock:
+    """A second passes with each reading."""
+
+    def __init__(self) -> None:
+        self._time = datetime(2026, 1, 1, tzinfo=UTC)
+
+    def __call__(self) -> str:
+        self._time += timedelta(seconds=1)
+        return self._time.strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+class OpenWatch(NamedTuple):
+    """`version` is that of the bookmark after the initial events, if it may be any of several."""
+
+    watch: Watch
+    version: VersionBetween | None
+
+    def events(self, now: str) -> list[dict[str, Any]]:
+        """Take the events that the watch has shown."""
+        return [self._in_any_version(event)._asdict() for event in self.watch.take(now)]
+
+    def _in_any_version(self, event: Event) -> Event:
+        if event.type != "BOOKMARK" or self.version is None:
+            return event
+        metadata = event.object["metadata"] | {"resourceVersion": self.version}
+        return event._replace(object=event.object | {"metadata": metadata})
+
+
+class ApiChecker:
+    """Judges the answers in order. `events` counts those that are accepted."""
+
+    assumptions = 0
+
+    def __init__(self) -> None:
+        self.events = 0
+        self._clock = Clock()
+        self._server = Alone(self._clock, Random(0))
+        self._answers: dict[int, Any] = {}
+        self._watches: dict[str, OpenWatch] = {}
+        self._comparison = Comparison()
+
+    def judged(self) -> Iterable[AnswersProperty]:
+        return (SAME_ANSWERS,)
+
+    def take(self, line: int, exchange: Exchange) -> None:
+        """Judge an answer. Raises OtherAnswer or CannotBeJudged."""
+        if exchange.i != self.events:
+            raise CannotBeJudged(f"i: expected {self.events}, the number of the request, got {exchange.i}")
+        if exchange.compact is not None:
+            self._server.compact()
+        elif exchange.restart:
+            self._server.restart()
+        elif exchange.close or exchange.method:
+            code, answer = self._closed(exchange.close) if exchange.close else self._answered(exchange)
+            self._answers[exchange.i] = answer
+            self._compare(line, exchange, code, answer)
+        else:
+            raise CannotBeJudged("expected method, close, compact or restart")
+        self.events += 1
+
+    def _compare(self, line: int, exchange: Exchange, code: int, answer: Any) -> None:
+        if exchange.code is UNSET:
+            raise CannotBeJudged("code: expected the HTTP status of the answer")
+        difference = self._comparison.difference(normal_form(answer), _normal_form(exchange.answer), "answer")
+        if code != exchange.code:
+            difference = Difference("code", code, exchange.code)
+        if difference:
+            raise OtherAnswer(line, str(exchange), difference)
+
+    def _answered(self, exchange: Exchange) -> tuple[int, Any]:
+        """The answer of the reference. What an open watch shows is compared when it is closed."""
+        try:
+            path, headers, body = filled([exchange.path, exchange.headers, exchange.body], self._answers)
+        except NothingThere as problem:
+            raise CannotBeJudged(str(problem)) from None
+        data = b"" if body in (UNSET, None) else body.encode() if isinstance(body, str) else json.dumps(body).encode()
+        request = Request.to(exchange.method, path, {"Accept": JSON} | headers, data)
+        if is_yaml(request.headers.get("content-type", JSON)):
+            with suppress(NotYaml):  # the server rejects it
+                request = request._replace(body=as_json(data))
+        response = self._server.handle(request)
+        if response.code == 404 and exchange.code not in (404, 405) and not self._server.api.serves(request.path):
+            raise CannotBeJudged(f"path: expected a resource that the reference serves, got {request.path}")
+        if exchange.method == "HEAD":
+            return response.code, None
+        if not isinstance(response.body, Watch):
+            return response.code, self._in_any_version(request, response.body, exchange.answer)
+        watch = OpenWatch(response.body, self._version(request))
+        if exchange.open_:
+            self._watches[exchange.open_] = watch
+            return response.code, None
+        return response.code, watch.events(self._clock())
+
+    def _in_any_version(self, request: Request, answer: Any, recorded: Any) -> Any:
+        """The list as the recorded one, if that is right: it may be old, or have a newer version than its last change."""
+        target = self._server.api.directory.target(request.path)
+        if target is None or target.name or "metadata" not in answer or answer["kind"] == "Status":
+            return answer
+        version = self._version(request)
+        if version is None or is_exact(list_options(request.query, target.kind.strategy)):
+            return answer
+        wanted, seen = int(request.query["resourceVersion"]), self._comparison.newest(_version_of(recorded))
+        if max(wanted, 1) <= seen < version.least:
+            limit = request.query.get("limit", "0") if wanted else "0"
+            old = {"resourceVersion": str(seen), "resourceVersionMatch": "Exact", "limit": limit}
+            response = self._server.handle(request._replace(query={**request.query, **old}))
+            if response.code == 200:
+                return response.body
+        return answer | {"metadata": answer["metadata"] | {"resourceVersion": version}}
+
+    def _version(self, request: Request) -> VersionBetween | None:
+        """Any version that is not older than the wanted one: caches of real servers do not always have the newest one."""
+        wanted, target = request.query.get("resourceVersion"), self._server.api.directory.target(request.path)
+        if not wanted or target is None:
+            return None
+        changed_at = self._server.api.caches.of(target.key).changed_at
+        return VersionBetween.of(max(changed_at, int(wanted)), self._server.store.store.revision)
+
+    def _closed(self, name: str) -> tuple[int, Any]:
+        if name not in self._watches:
+            raise CannotBeJudged(f"close: expected an open watch, got {name!r}")
+        return 200, self._watches.pop(name).events(self._clock())
+
+
+def _normal_form(recorded: Any) -> Any:
+    """Recordings are in normal form already, except for what people edit. What is no answer of a server stays as it is."""
+    try:
+        return normal_form(recorded)
+    except (AttributeError, LookupError, TypeError, ValueError):
+        return recorded
+
+
+def _version_of(recorded: Any) -> str:
+    """The resourceVersion of a recorded list; "" if it has none."""
+    metadata = recorded.get("metadata") if isinstance(recorded, dict) else None
+    return str(metadata.get("resourceVersion", "")) if isinstance(metadata, dict) else ""

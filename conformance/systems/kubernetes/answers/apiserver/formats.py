@@ -1,0 +1,71 @@
+"""Runs of the API server, and recorded answers of Kubernetes, whose header says `of` which component they are."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.run.format import Checker, Format, Reader
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import run_format
+from kubeproof.conformance.run.verdict import shortened
+
+NAME = "kubernetes-answers"
+BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
+
+
+class _Header(msgspec.Struct):
+    format: Any = None
+    of: Any = None
+    kubernetes: Any = None
+
+
+def _header(line: bytes) -> _Header:
+    try:
+        return msgspec.json.decode(line, type=_Header)
+    except (ValueError, RecursionError):
+        return _Header()
+
+
+def is_of(component: str) -> Callable[[bytes], bool]:
+    """The function that recognises recordings of a component."""
+    return lambda line: (header := _header(line)).format == NAME and header.of == component
+
+
+def remark(line: bytes) -> str:
+    """Other versions have other fields and defaults, so that a difference need not be a mistake."""
+    from kubeproof.impl.apiserver.discovery import VERSION
+
+    recorded, minor = str(_header(line).kubernetes or ""), f"v{VERSION['major']}.{VERSION['minor']}"
+    if not recorded or f"{recorded}.".startswith(f"{minor}."):
+        return ""
+    return f"the answers are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
+
+
+def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage import Step, StorageChecker
+
+    return LineReader(path, blocks, Step, Header), StorageChecker()
+
+
+def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
+
+    return LineReader(path, blocks, Exchange, Header), ApiChecker()
+
+
+def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.run import open_run
+
+    return open_run(path, blocks)
+
+
+FORMATS = (
+    run_format("apiserver", _open_run),
+    Format(NAME, is_of("storage"), _open_storage, BEGINS),
+    Format(NAME, is_of("api"), _open_api, BEGINS, remark=remark),
+)

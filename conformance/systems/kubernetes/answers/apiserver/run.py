@@ -1,0 +1,116 @@
+"""Judges the Run of an API server: sends the same requests at the same times to the reference, which makes the same choices."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from random import Random
+from typing import Any
+
+import msgspec
+from msgspec import UNSET
+
+from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.run import RunReader
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
+    Compact,
+    Event,
+    Options,
+    Request,
+    Response,
+    WatchEvent,
+)
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, AnswersProperty, OtherAnswer
+from kubeproof.impl.apiserver import messages, storage
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.watch import Event as Change
+from kubeproof.impl.apiserver.watch import Watch
+
+
+def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunChecker]:
+    """The events of a Run, and a reference that begins as the recorded server has begun. Raises InvalidInput."""
+    run = RunReader[Event](path, Event, blocks)
+    try:
+        options = msgspec.convert(run.header.options, Options)
+    except msgspec.ValidationError as error:
+        raise InvalidInput(path, 1, f"options: {error}") from None
+    if options.revision > 1:
+        raise InvalidInput(path, 1, "options.revision: expected a server that began without objects, not with those of --data")
+    return run, RunChecker(options)
+
+
+class RunChecker:
+    """Judges the events in order. `events` counts those that are accepted."""
+
+    assumptions = 0
+
+    def __init__(self, options: Options) -> None:
+        self.events = 0
+        self._time = options.time
+        self._server = Alone(lambda: self._time, Random(options.seed))
+        self._names: dict[int, str] = {}
+        """The requests, for people."""
+        self._responses: dict[int, messages.Response] = {}
+        """Those of the reference that are not compared yet."""
+        self._watches: dict[int, Watch] = {}
+        self._shown: dict[int, list[Change]] = {}
+        """Events of the reference's watches that are not compared yet."""
+
+    def judged(self) -> Iterable[AnswersProperty]:
+        return (SAME_ANSWERS,)
+
+    def take(self, line: int, event: Event) -> None:
+        """Judge an event. Raises OtherAnswer or CannotBeJudged."""
+        match event:
+            case Request():
+                self._send(event)
+            case Response():
+                self._compare_response(line, event)
+            case WatchEvent():
+                self._compare_event(line, event)
+            case Compact():
+                self._server.run(storage.compact(event.args.revision))
+        self.events += 1
+
+    def _send(self, event: Request) -> None:
+        sent = event.args
+        self._time = sent.time
+        try:
+            body = b"" if sent.body is UNSET else sent_body(sent.body)
+        except ValueError as error:
+            raise CannotBeJudged(f"args.body: {error}") from None
+        response = self._server.handle(messages.Request.to(sent.method, sent.path, sent.headers, body))
+        self._names[sent.number] = f"request {sent.number}: {sent.method} {sent.path}"
+        if isinstance(response.body, Watch):
+            self._watches[sent.number], response = response.body, response._replace(body=None)
+        self._responses[sent.number] = response
+
+    def _compare_response(self, line: int, event: Response) -> None:
+        seen = event.args
+        expected = self._responses.pop(seen.number, None)
+        if expected is None:
+            raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {seen.number}")
+        if expected.code != seen.code:
+            raise OtherAnswer(line, self._names[seen.number], Difference("code", expected.code, seen.code))
+        if seen.body is not UNSET:
+            self._compare(line, seen.number, expected.body, seen.body)
+
+    def _compare_event(self, line: int, event: WatchEvent) -> None:
+        seen = event.args
+        watch, waiting = self._watches.get(seen.number), self._shown.setdefault(seen.number, [])
+        if watch is None:
+            raise CannotBeJudged(f"args.number: expected the request of a watch, got {seen.number}")
+        if not waiting:
+            waiting += watch.take(seen.time)
+        if not waiting and seen.type == "BOOKMARK":
+            waiting.append(watch.bookmark(seen.time))
+        if not waiting:
+            raise OtherAnswer(line, self._names[seen.number], Difference("event", None, seen.type))
+        self._compare(line, seen.number, waiting.pop(0)._asdict(), {"type": seen.type, "object": seen.object})
+
+    def _compare(self, line: int, number: int, expected: Any, seen: Any) -> None:
+        expected = msgspec.json.decode(msgspec.json.encode(expected))
+        if expected != seen and (difference := Comparison().difference(expected, seen, "answer")):
+            raise OtherAnswer(line, self._names[number], difference)

@@ -1,0 +1,20 @@
+"""Recorded work of Kubernetes' controllers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.run.format import Checker, Format, Reader
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import BEGINS, NAME, is_of, remark
+
+
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import ControllersChecker
+    from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import StepReader
+
+    reader = StepReader(path, blocks)
+    return reader, ControllersChecker(reader.header)
+
+
+FORMATS = (Format(NAME, is_of("controllers"), _open, BEGINS, remark=remark),)

@@ -1,0 +1,113 @@
+"""Recorded work of controllers: steps, each with the writes that followed and the objects at rest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Literal, NamedTuple
+
+from msgspec import UNSET, Struct, UnsetType, field
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+
+Object = dict[str, Any]
+KINDS_BY_NAME = {kind.name: kind for kind in reversed(KINDS)}
+
+
+class ControllersHeader(Header, kw_only=True):
+    """`kinds` are listed completely at each rest. With a `cloud`, its controllers run, too."""
+
+    scenario: str
+    controller: str
+    kinds: list[str]
+    steps: int
+    namespaces: tuple[str, ...] = ("demo",)
+    cloud: bool = False
+
+
+class Answer(Struct):
+    """The refusal of a request of a step."""
+
+    code: int
+    reason: str | None = None
+
+
+class Write(Struct):
+    """What a controller has written, once or several times."""
+
+    verb: str
+    kind: str
+    name: str
+    set: Object = {}
+    options: Object = {}
+    times: int | Literal["some"] = 1
+    batches: list[int] = []
+    refused: int | None = None
+
+
+class Line(Struct):
+    """One of many facts about a step."""
+
+    step: int
+    do: list[Object] | UnsetType = UNSET
+    seconds: float | None = None
+    answer: Answer | None = None
+    by: str = ""
+    order: int = 0
+    write: Write | None = None
+    at_rest: str = ""
+    object_: Object = field(name="object", default={})
+    cloud_calls: list[Object] | UnsetType = UNSET
+    cloud_has: Any = UNSET
+    varies: list[str] = []
+
+
+class Fact(NamedTuple):
+    """A line with its number."""
+
+    number: int
+    line: Line
+
+
+class Step(NamedTuple):
+    """What was done, for how many seconds the cluster went on, and all that was seen then."""
+
+    number: int
+    do: list[Object]
+    seconds: float | None
+    facts: list[Fact]
+
+
+class StepReader:
+    """Joins the lines of each step."""
+
+    def __init__(self, path: str, blocks: Iterator[bytes]) -> None:
+        self._path = path
+        self._lines = LineReader(path, blocks, Line, ControllersHeader)
+        self.header = self._lines.header
+        if unknown := [each for each in self.header.kinds if each not in KINDS_BY_NAME]:
+            raise InvalidInput(path, 1, f"kinds: expected those that the reference serves, got {unknown[0]}")
+        if not self.header.namespaces:
+            raise InvalidInput(path, 1, "namespaces: expected at least one")
+
+    def blocks(self) -> Iterator[tuple[int, Sequence[Step]]]:
+        """The number of a step's first line, and the step. Raises InvalidInput if steps are missing."""
+        first, step, count = 0, None, 0
+        for number, line in self._numbered():
+            if line.do is not UNSET:
+                if step:
+                    yield first, [step]
+                count += 1
+                first, step = number, Step(count, line.do, line.seconds, [])
+            if step is None or line.step != step.number:
+                raise InvalidInput(self._path, number, f"step: expected {count or 'a line with do'}, got {line.step}")
+            step.facts.append(Fact(number, line))
+        if step:
+            yield first, [step]
+        if count < self.header.steps:
+            raise InvalidInput(self._path, None, f"expected {self.header.steps} steps, the recording ends after {count}")
+
+    def _numbered(self) -> Iterator[tuple[int, Line]]:
+        for first, lines in self._lines.blocks():
+            yield from ((number, line) for number, line in enumerate(lines, first) if line is not None)

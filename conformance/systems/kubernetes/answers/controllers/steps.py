@@ -1,0 +1,163 @@
+"""Does what the steps of a recording say: requests of a user, reports of kubelets, nodes that come and go, and time."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import set_cloud
+from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import BEGIN, Cluster
+from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
+from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
+    HEALTHY,
+    Containers,
+    Machine,
+    Turns,
+    ready,
+    reported,
+)
+from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, Object
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.client.conditions import Condition, with_conditions
+from kubeproof.impl.client.requests import NODES, PODS, Resource, create, get
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.cloud import Cloud
+
+CONTENT_TYPES = {"json": "application/json-patch+json", "strategic": "application/strategic-merge-patch+json"}
+MERGE = "application/merge-patch+json"
+UID = re.compile(r"\{uid (\w+)/([^}]+)\}")
+SECONDS_AGO = re.compile(r"\{seconds ago (\d+)\}")
+
+
+class User:
+    """Performs steps. Names in a step are those of the last rest."""
+
+    def __init__(self, cluster: Cluster, names: Names, namespace: str, cloud: Cloud | None) -> None:
+        self._cluster, self._names, self._namespace, self.cloud = cluster, names, namespace, cloud
+        self._machines: dict[str, Machine] = {}
+        self._turns = Turns()
+
+    def perform(self, action: Object) -> Response | None:
+        """Do one thing. Returns the answer if it was a request."""
+        perform = getattr(self, f"_{action.get('do')}", None)
+        if perform is None:
+            raise CannotBeJudged(f"do: expected create, patch, delete, evict, pod, node, wait or cloud, got {action.get('do')}")
+        answer: Response | None = perform(**{name: each for name, each in action.items() if name != "do"})
+        return answer
+
+    # ---- requests
+
+    def _create(self, object: Object) -> Response:  # noqa: A002
+        value = self._filled(object)
+        kind = _kind(value.get("kind"))
+        namespace = value["metadata"].get("namespace", self._namespace) if kind.namespaced else ""
+        path = resource_of(kind).path(namespace)
+        answer = self._cluster.send(create(path, {"apiVersion": kind.api_version, **value}))
+        if "status" in value and answer.code < 300:
+            address = f"{path}/{answer.body['metadata']['name']}/status"
+            self._patch_at(address, {"status": value["status"]}, MERGE)
+        return answer
+
+    def _patch(self, kind: str, name: str, patch: Any, subresource: str = "", type: str = "") -> Response:  # noqa: A002
+        content_type = CONTENT_TYPES.get(type or ("json" if isinstance(patch, list) else ""), MERGE)
+        path = self._path(kind, name) + (f"/{subresource}" if subresource else "")
+        return self._patch_at(path, self._filled(patch), content_type)
+
+    def _delete(self, kind: str, name: str, **options: Any) -> Response:
+        return self._send("DELETE", self._path(kind, name), {"kind": "DeleteOptions", "apiVersion": "v1", **options})
+
+    def _evict(self, name: str) -> Response:
+        actual = self._names.actual("Pod", self._namespace, name)
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": actual, "namespace": self._namespace}}
+        return self._send("POST", f"{PODS.path(self._namespace, actual)}/eviction", eviction)
+
+    # ---- the world around
+
+    def _wait(self, seconds: float) -> None:
+        self._cluster.run_for(seconds)
+
+    def _pod(self, name: str, *, removed: bool = False, **report: Any) -> None:
+        path = self._path("Pod", name)
+        pod = self._cluster.send(get(path)).body
+        machine = self._machines.get(pod.get("spec", {}).get("nodeName", ""))
+        if removed and machine:
+            machine.removed.add(pod["metadata"]["uid"])
+            self._cluster.start(machine.name, machine.kubelet(is_ready=True))
+            return
+        phase = report.get("phase", "Running")
+        ready_since = self._filled(report.get("readySince", ""))
+        containers = Containers(
+            phase, report.get("ready", phase == "Running"), report.get("exitCode", 0), report.get("restarts", 0), ready_since
+        )
+        address = "192.0.2.250"
+        if machine:
+            machine.containers[pod["metadata"]["uid"]] = containers
+            address = machine.next_address()
+        shown = reported(pod, containers, address, self._cluster.now)
+        conditions = [Condition(each["type"], each["status"], each.get("reason", "")) for each in report.get("conditions", ())]
+        shown = with_conditions(shown, conditions, timestamp(self._cluster.now))
+        self._send("PUT", f"{path}/status", shown)
+
+    def _node(self, name: str, kubelet: str = "", *, registers: bool = False, **given: Any) -> None:
+        if registers:
+            self._register(name, **given)
+        elif kubelet == "stops":
+            self._cluster.stop(name)
+        elif kubelet in ("returns", "not ready"):
+            self._cluster.start(name, self._machines[name].kubelet(is_ready=kubelet == "returns"))
+        else:
+            raise CannotBeJudged(f"kubelet: expected stops, returns or not ready, got {kubelet}")
+
+    def register_all(self, count: int) -> None:
+        """Create the nodes that are there from the start. In a cloud they are initialized."""
+        for number in range(1, count + 1):
+            name = f"node-{number}"
+            spec = {"podCIDR": f"10.244.{number}.0/24", "providerID": f"demo://{name}"} if self.cloud else {}
+            self._register(name, {"topology.kubernetes.io/zone": "zone-a"}, spec=spec)
+
+    def _register(self, name: str, labels: Object | None = None, taints: Any = (), spec: Object | None = None) -> None:
+        """Create a node and start its kubelet."""
+        machine = self._machines[name] = Machine(name, len(self._machines) + 1, self._turns)
+        metadata = {"name": name, "labels": {"kubernetes.io/hostname": name} | (labels or {})}
+        node = {"metadata": metadata, "spec": {"taints": list(taints)} | (spec or {}), "status": {}}
+        shown = with_conditions(node, (ready(is_ready=True), *HEALTHY), timestamp(self._cluster.now))
+        self._cluster.send(create(NODES.path(""), shown))
+        self._cluster.start(name, machine.kubelet(is_ready=True))
+
+    def _cloud(self, set: Object) -> None:  # noqa: A002
+        if self.cloud is None:
+            raise CannotBeJudged("do: expected a cloud in the header")
+        set_cloud(self.cloud, self._cluster.now, set)
+
+    # ---- requests with names of the recording
+
+    def _path(self, kind: str, name: str) -> str:
+        found = _kind(kind)
+        namespace = self._namespace if found.namespaced else ""
+        return resource_of(found).path(namespace, self._names.actual(kind, namespace, name))
+
+    def _patch_at(self, path: str, patch: Any, content_type: str) -> Response:
+        return self._send("PATCH", path, patch, content_type)
+
+    def _send(self, method: str, path: str, body: Any, content_type: str = "application/json") -> Response:
+        headers = {"content-type": content_type, "user-agent": "user"}
+        return self._cluster.send(Request(method, path, headers=headers, body=json.dumps(body).encode()))
+
+    def _filled(self, value: Any) -> Any:
+        """A value with the uids and times of this cluster."""
+        text = UID.sub(lambda found: self._names.uid(found[1], found[2]), json.dumps(value))
+        return json.loads(SECONDS_AGO.sub(lambda found: timestamp(BEGIN - int(found[1])), text))
+
+
+def _kind(name: Any) -> Kind:
+    if name not in KINDS_BY_NAME:
+        raise CannotBeJudged(f"kind: expected one that the reference serves, got {name}")
+    return KINDS_BY_NAME[name]
+
+
+def resource_of(kind: Kind) -> Resource:
+    """The collection of a kind."""
+    return Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)

@@ -1,0 +1,21 @@
+"""Recorded decisions of kube-scheduler."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.run.format import Checker, Format, Reader
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import BEGINS, NAME, is_of, remark
+
+
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
+    from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import DecisionChecker
+    from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import Case, SchedulerHeader
+
+    reader = LineReader(path, blocks, Case, SchedulerHeader)
+    return reader, DecisionChecker(path, reader.header)
+
+
+FORMATS = (Format(NAME, is_of("scheduler"), _open, BEGINS, remark=remark),)

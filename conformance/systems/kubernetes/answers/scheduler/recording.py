@@ -1,0 +1,134 @@
+"""Recorded decisions of kube-scheduler: a case on each line, which may go on from the one before."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Literal, NamedTuple
+
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
+
+Object = dict[str, Any]
+
+
+class SchedulerHeader(Header, kw_only=True):
+    """Also names the filters in their order, and the weights of the scores."""
+
+    filters: list[str]
+    weights: dict[str, int]
+
+
+class Rejection(Struct):
+    """Why a pod does not fit. The scheduler itself rejects nodes that a plugin has excluded: then there is no plugin."""
+
+    code: str
+    reasons: list[str]
+    by: str = ""
+
+
+class Victims(Struct, rename="camel"):
+    """The pods to evict from a node, and how many of them violate a disruption budget."""
+
+    victims: list[str]
+    pdb_violations: int = 0
+
+
+class Preemption(Struct):
+    """The nodes on which evictions help, and the best of them. `cleared` pods lose their nomination."""
+
+    candidates: dict[str, Victims]
+    best: list[str]
+    cleared: list[str] = []
+
+
+class Decision(Struct):
+    """All that is known of a decision, by node. `alone` has what each filter says on its own, with `*` for all nodes."""
+
+    result: Literal["bound", "nominated", "pending"]
+    best: list[str] = []
+    prefilter: Rejection | None = None
+    refused: dict[str, Rejection] = {}
+    alone: dict[str, list[Rejection]] = {}
+    scores: dict[str, dict[str, int]] = {}
+    preemption: Preemption | None = None
+    message: str = ""
+
+
+class Afterwards(Struct, frozen=True):
+    """What has happened after a decision, in this order. Pods are named NAMESPACE/NAME."""
+
+    bind: str = ""
+    nominate: str = ""
+    clear: list[str] = []
+    delete: list[str] = []
+
+
+class Case(Struct):
+    """A pod to place in a cluster. Without a `cluster` it is the one that the line before has left."""
+
+    case: str
+    pod: Object
+    expect: Decision
+    cluster: dict[str, list[Object]] | UnsetType = UNSET
+    then: Afterwards = Afterwards()
+
+
+class Place(NamedTuple):
+    """Where a fact belongs that a decision states."""
+
+    field: str
+    node: str = ""
+    plugin: str = ""
+
+
+FIELDS = (
+    "prefilter.code",
+    "prefilter.reasons",
+    "refused.code",
+    "refused.reasons",
+    "alone.code",
+    "alone.reasons",
+    "score",
+    "total",
+    "preemption.victims",
+    "preemption.pdbViolations",
+    "preemption.best",
+    "preemption.cleared",
+    "result",
+    "best",
+    "message",
+)
+"""In the order in which they are compared: reasons come before conclusions."""
+
+
+def facts(decision: Decision) -> dict[Place, object]:
+    """All that a decision states."""
+    return dict(_facts(decision))
+
+
+def _facts(decision: Decision) -> Iterator[tuple[Place, object]]:
+    rejections = [("prefilter", "", decision.prefilter)] if decision.prefilter else []
+    rejections += [("refused", node, each) for node, each in decision.refused.items()]
+    rejections += [("alone", node, each) for node, several in decision.alone.items() for each in several]
+    for field, node, rejection in rejections:
+        yield Place(f"{field}.code", node, rejection.by), rejection.code
+        yield Place(f"{field}.reasons", node, rejection.by), _named(sorted(rejection.reasons))
+    for node, scores in decision.scores.items():
+        for plugin, score in scores.items():
+            yield (Place("total", node) if plugin == "total" else Place("score", node, plugin)), score
+    if decision.preemption:
+        for node, each in decision.preemption.candidates.items():
+            yield Place("preemption.victims", node), _named(each.victims)
+            yield Place("preemption.pdbViolations", node), each.pdb_violations
+        yield Place("preemption.best"), _named(sorted(decision.preemption.best))
+        yield Place("preemption.cleared"), _named(sorted(decision.preemption.cleared))
+    yield Place("result"), decision.result
+    yield Place("best"), _named(sorted(decision.best))
+    yield Place("message"), decision.message
+
+
+def _named(several: list[str]) -> str:
+    """Names or reasons for people."""
+    return Described(", ".join(several) or "none")

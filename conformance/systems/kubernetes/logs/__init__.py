@@ -1,0 +1,1 @@
+"""Logs of Kubernetes control planes: audit logs, watches, etcd's events and clients' requests."""

@@ -1,0 +1,62 @@
+"""Reads Runs of control planes: their events have the lines of other logs as arguments (docs/checking-kubernetes.md)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import msgspec
+from msgspec import Raw, Struct
+
+from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
+from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs.watches import WatchReader
+
+SYSTEM = "kubernetes"
+ACTIONS: dict[str, type[Any]] = {"audit": AuditReader, "watch": WatchReader, "request": ClientReader}
+
+
+class _Header(Struct):
+    kubeproof: str
+    system: str
+
+
+def is_header(line: bytes) -> bool:
+    """Whether this is the header of a control plane's Run."""
+    try:
+        return b'"kubeproof"' in line and msgspec.json.decode(line, type=_Header).system == SYSTEM
+    except (ValueError, RecursionError):
+        return False
+
+
+class RunLine(Struct):
+    """An event, or the header."""
+
+    action: str = ""
+    actor: str = ""
+    args: Raw = Raw(b"{}")
+
+
+class RunReader:
+    """Reads the events of each actor as its log."""
+
+    type = RunLine
+    decode = msgspec.json.Decoder(RunLine).decode
+    skipped = ()
+
+    def __init__(self, clocks: Iterator[int], streams: Streams) -> None:
+        self._clocks, self._streams = clocks, streams
+        self._readers: dict[tuple[str, str], Any] = {}
+
+    def facts(self, place: int, line: RunLine) -> Sequence[Fact]:
+        """The facts in a line. Actions without a reader say what has happened to machines."""
+        kind = ACTIONS.get(line.action)
+        if kind is None:
+            return ()
+        reader = self._readers.get((line.action, line.actor))
+        if reader is None:
+            reader = self._readers[line.action, line.actor] = kind(self._clocks, self._streams)
+        found: Sequence[Fact] = reader.facts(place, reader.decode(line.args))
+        return found

@@ -1,0 +1,141 @@
+"""The files of a recording: finds out what each has, and reads their facts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, count
+from typing import Any, NamedTuple, Protocol
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.log_lines import views
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
+from kubeproof.conformance.systems.kubernetes.logs.clocks import UNKNOWN_CLOCK
+from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
+from kubeproof.conformance.systems.kubernetes.logs.lines import CUT, Lines
+from kubeproof.conformance.systems.kubernetes.logs.runs import RunReader, is_header
+from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs.watches import ListReader, StreamReader, WatchReader, is_list, one_line_each
+
+LINES = 1 << 32
+"""More than a file has."""
+
+
+class Reader(Protocol):
+    """Reads the lines of one kind of file.
+
+    Its class has their `type`, `decode` for one line, and how those begin that are `skipped`.
+    """
+
+    def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
+
+
+KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
+    AuditReader: (frozenset({"auditID", "stage"}),),
+    ClientReader: (frozenset({"t0", "t1", "method", "path"}),),
+    WatchReader: (frozenset({"kind", "stream", "t"}),),
+    EtcdReader: (frozenset({"Header", "Events"}), frozenset({"from_revision", "kind"}), frozenset({"member", "kind"})),
+    StreamReader: (frozenset({"type", "object"}), frozenset({"apiVersion", "kind", "metadata"})),
+}
+"""The fields that identify the lines for each reader. Files are read in this order: a write says most about a version."""
+
+
+class Source(NamedTuple):
+    """A file whose lines a reader understands."""
+
+    path: str
+    blocks: Iterator[bytes]
+    reader: type[Any]
+
+
+def reader_of(line: bytes) -> type[Any] | None:
+    """The reader for files with this line, if there is one."""
+    if is_header(line):
+        return RunReader
+    try:
+        fields = msgspec.json.decode(line, type=dict[str, Raw])
+    except (ValueError, RecursionError):
+        return None
+    found = next((reader for reader, known in KINDS.items() if any(each <= fields.keys() for each in known)), None)
+    return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
+
+
+def source(path: str, blocks: Iterator[bytes]) -> Source | None:
+    """Find the reader for a file, by the first of its lines that one understands."""
+    passed = 0
+    first = next(blocks, b"")
+    blocks = chain((first,), blocks)
+    if first.lstrip().startswith((b"{\n", b"{\r")):
+        blocks = one_line_each(blocks)
+    for block in blocks:
+        for line in block.split(b"\n"):
+            for text, unwrap in views(line):
+                if reader := reader_of(text):
+                    blocks = chain((b"\n" * passed + block,), blocks)
+                    return Source(path, blocks if text == line else unwrap(blocks), reader)
+        passed += block.count(b"\n")
+    return None
+
+
+class Sources:
+    """Reads files one after the other. `events` counts their lines, `remarks` says what was left out."""
+
+    def __init__(self, sources: Iterable[Source]) -> None:
+        order = [RunReader, *KINDS, ListReader]
+        self._sources = sorted(sources, key=lambda source: order.index(source.reader))
+        self.events = 0
+        self.remarks: list[str] = []
+
+    @property
+    def are_several(self) -> bool:
+        return len(self._sources) > 1
+
+    def facts(self, streams: Streams) -> Iterator[list[Fact]]:
+        """The facts of all files, in blocks."""
+        clocks = count(UNKNOWN_CLOCK + 1)
+        for number, source in enumerate(self._sources):
+            reader: Reader = source.reader(clocks, streams)
+            lines = Lines(source.path, source.reader)
+            try:
+                for block in source.blocks:
+                    first, before = lines.number, lines.events
+                    events = lines.decoded(block)
+                    self.events += lines.events - before
+                    yield self._read(reader, number * LINES + first, events, streams)
+            except Incomplete:
+                lines.cut.append(lines.number)
+                lines.number += 1
+            if lines.cut:
+                self.remarks.append(f"{source.path}: {_left_out(lines)}")
+
+    def place(self, place: int) -> tuple[str, int]:
+        """The file and the line of a place."""
+        number, line = divmod(place, LINES)
+        return self._sources[number].path, line
+
+    def _read(self, reader: Reader, first: int, events: list[Any], streams: Streams) -> list[Fact]:
+        found: list[Fact] = []
+        read = reader.facts
+        place = first
+        try:
+            for place, event in enumerate(events, first):
+                if event is CUT:
+                    streams.interrupt()
+                elif event is not None:
+                    found += read(place, event)
+        except msgspec.MsgspecError as error:
+            path, line = self.place(place)
+            raise InvalidInput(path, line, str(error)) from error
+        return found
+
+
+def _left_out(lines: Lines) -> str:
+    if lines.cut == [lines.number - 1]:
+        return "the last line is cut off and was left out"
+    where = f"line {lines.cut[0]} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {lines.cut[0]} on are"
+    return f"{where} incomplete and left out"

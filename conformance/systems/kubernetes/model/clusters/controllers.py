@@ -1,0 +1,254 @@
+"""Controllers that are late, crash, or are followed by others: workloads, owners, namespaces and endpoints."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent, View, uid
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
+from kubeproof.conformance.systems.kubernetes.model.manager import Manager
+from kubeproof.conformance.systems.kubernetes.model.objects import (
+    ACCOUNT,
+    DEFAULT,
+    LABELS,
+    TEMPLATE,
+    condition,
+    names,
+    new,
+    new_node,
+    report,
+    workload,
+)
+from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK
+from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
+from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    DAEMON_SETS,
+    NAMESPACES,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    SECRETS,
+    SERVICE_ACCOUNTS,
+    SERVICES,
+    STATEFUL_SETS,
+    Object,
+    Resource,
+)
+from kubeproof.impl.client.workers import PATIENCE
+from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET
+from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.garbage_collector import garbage_collector
+from kubeproof.impl.controllers.namespace import GRACE_S, namespace
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.controllers.tokens import tokens
+
+REPLICA_SET, STATEFUL_SET = REPLICA_SETS.path(DEFAULT, "web"), STATEFUL_SETS.path(DEFAULT, "web")
+
+
+def run(bugs: Bugs, controller: Controller, **faults: Any) -> Manager:
+    """A program with one controller."""
+    return Manager(lambda _: (controller,), bugs.of(ClientBugs()), **faults)
+
+
+def watching(controller: Controller, *resources: Resource) -> Controller:
+    """A controller for kinds of which there are objects. It sees no change of others, since there is none."""
+    return controller._replace(watches=tuple([each for each in controller.watches if each.resource in resources]))
+
+
+def one_pod(view: View, _states: object) -> bool:
+    """Whether there is at most one pod."""
+    return len(view.all("pods")) <= 1
+
+
+# ---- workloads
+
+NO_MORE = Promise("no_more_pods", "There are never more pods than replicas.", one_pod)
+
+
+def replicas(bugs: Bugs, *faults: str) -> Cluster:
+    """A ReplicaSet with one replica. A controller manager may crash or lose its watches; the next API server is behind."""
+    manager = run(bugs, replica_set(bugs.of(ControllerBugs())), servers=(0, 1), **dict.fromkeys(faults, True))
+    setup = ACCOUNT, workload(REPLICA_SETS, replicas=1)
+    return Cluster(NO_MORE, {"manager": manager}, setup, dict.fromkeys(faults, 1), lagging=1)
+
+
+def restored_store(bugs: Bugs, *, cancels_watches: bool = False) -> Cluster:
+    """The store is restored from a backup that lacks the last write, while controllers run."""
+
+    def is_there(view: View, _states: object) -> bool:
+        return len(view.all("pods")) == 1
+
+    promise = Promise("replicas_come_back", "After a restore, a ReplicaSet gets its pods again.", is_there, is_goal=True)
+    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs())))}
+    setup = ACCOUNT, workload(REPLICA_SETS, replicas=1)
+    return Cluster(promise, programs, setup, {"restores": 2}, cancels_watches=cancels_watches)
+
+
+def late_events(bugs: Bugs) -> Cluster:
+    """The events about pods take longer than five minutes."""
+    manager = run(bugs, replica_set(bugs.of(ControllerBugs())), has_clock=True)
+    programs = {CLOCK: Clock(PATIENCE.own_writes_s + 1), "manager": manager}
+    return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1)), {"time": 1})
+
+
+def daemons(bugs: Bugs) -> Cluster:
+    """A DaemonSet is changed while its first pod is created."""
+    no_taints = send("PATCH", NODES.path("", "n"), {"spec": {"taints": None}})
+    change = send("PATCH", DAEMON_SETS.path(DEFAULT, "web"), {"metadata": {"annotations": {"a": "b"}}})
+    setup = ACCOUNT, new_node("n"), no_taints, workload(DAEMON_SETS)
+    promise = Promise("one_daemon", "A DaemonSet has one pod on each node.", one_pod)
+    return Cluster(promise, {"manager": run(bugs, DAEMON_SET), "user": User((change,))}, setup)
+
+
+def released_pod(bugs: Bugs) -> Cluster:
+    """A user takes a pod away from its ReplicaSet, to look at it, and then scales down."""
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": uid(2), "controller": True}
+    pod = new(PODS, "web-1", metadata={"labels": LABELS, "ownerReferences": [owner]}, spec=TEMPLATE["spec"])
+    release = send("PATCH", PODS.path(DEFAULT, "web-1"), {"metadata": {"ownerReferences": None, "labels": {"app": "mine"}}})
+    scale = send("PATCH", REPLICA_SET, {"spec": {"replicas": 0}})
+
+    def is_there(view: View, _states: object) -> bool:
+        return len(_released(view)) == 1 or any(each["metadata"].get("ownerReferences") for each in view.all("pods"))
+
+    def _released(view: View) -> list[Object]:
+        return [each for each in view.all("pods") if each["metadata"]["labels"] == {"app": "mine"} and not _ends(each)]
+
+    promise = Promise("released_pods_stay", "A ReplicaSet deletes no pod that was taken away from it.", is_there)
+    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": User((release, scale))}
+    return Cluster(promise, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1), pod))
+
+
+def _ends(value: Object) -> bool:
+    return "deletionTimestamp" in value["metadata"]
+
+
+def ordinals(bugs: Bugs) -> Cluster:
+    """The first pod of a StatefulSet is ready, then not any more, and then it is scaled up."""
+    requests = report("web-0"), report("web-0", "False"), send("PATCH", STATEFUL_SET, {"spec": {"replicas": 2}})
+
+    def is_alone(view: View, _states: object) -> bool:
+        return names(view.all("pods")) <= {"web-0"}
+
+    promise = Promise("in_order", "A pod of a StatefulSet is created when the one before is ready.", is_alone)
+    manager = run(bugs, stateful_set(bugs.of(ControllerBugs())))
+    setup = ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")
+    return Cluster(promise, {"manager": manager, "kubelet": User(requests, is_patient=True)}, setup)
+
+
+def failed_ordinal(bugs: Bugs) -> Cluster:
+    """The pod of a StatefulSet fails, and is replaced. The former leader deletes it, too, perhaps late."""
+    path = PODS.path(DEFAULT, "web-0")
+
+    def late(answers: Answers) -> Sent:
+        preconditions = {"uid": answers[0].body["metadata"]["uid"]}
+        return send("DELETE", path, {"preconditions": preconditions})._replace(agent="statefulset-controller")
+
+    former = User((send("PATCH", f"{path}/status", {"status": {"phase": "Failed"}}), late), is_patient=True)
+    manager = run(bugs, stateful_set(bugs.of(ControllerBugs())))
+    setup = ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")
+    return Cluster(NO_MORE, {"manager": manager, "former": former}, setup)
+
+
+def endpoints(bugs: Bugs) -> Cluster:
+    """A pod becomes not ready, and soon after ready again."""
+
+    def are_right(view: View, states: Mapping[str, Any]) -> bool:
+        found = [each for each in view.all("endpoints") if each["metadata"]["name"] == "web"]
+        return len(states["kubelet"]) == 2 and any("addresses" in subset for each in found for subset in each["subsets"])
+
+    promise = Promise("endpoints_converge", "When pods change no more, the endpoints become right.", are_right, is_goal=True)
+    pod = new(PODS, "p", metadata={"labels": LABELS}, spec=TEMPLATE["spec"])
+    setup = ACCOUNT, new(SERVICES, "web", spec={"selector": LABELS, "ports": [{"port": 80}]}), pod, report("p")
+    kubelet = User((report("p", "False"), report("p")))
+    return Cluster(promise, {"manager": run(bugs, ENDPOINTS_OF_SERVICES), "kubelet": kubelet}, setup)
+
+
+# ---- owners and namespaces
+
+
+def _owned(answers: Answers) -> Sent:
+    """A ConfigMap that belongs to the object created last."""
+    owner = answers[-1].body
+    reference = {"apiVersion": "v1", "kind": owner["kind"], "name": "owner", "uid": owner["metadata"]["uid"]}
+    return new(CONFIG_MAPS, "child", metadata={"ownerReferences": [reference]})
+
+
+def owner_and_child(bugs: Bugs) -> Cluster:
+    """An object is created, and another one that belongs to it."""
+
+    def lives(view: View, states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) < 2 or "child" in names(view.all(f"configmaps/{DEFAULT}"))
+
+    promise = Promise("dependents_live", "An object lives as long as its owner.", lives)
+    collector = watching(garbage_collector(bugs.of(ControllerBugs())), SECRETS, CONFIG_MAPS)
+    return Cluster(promise, {"manager": run(bugs, collector), "user": User((new(SECRETS, "owner"), _owned))})
+
+
+def late_collector(bugs: Bugs) -> Cluster:
+    """An owner is deleted, perhaps while no garbage collector runs."""
+
+    def is_clean(view: View, states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) == 1 and not view.all(f"configmaps/{DEFAULT}")
+
+    promise = Promise("dependents_go", "When its owner is deleted, an object goes, too.", is_clean, is_goal=True)
+    collector = watching(garbage_collector(bugs.of(ControllerBugs())), CONFIG_MAPS)
+    programs = {
+        "manager": run(bugs, collector, crashes=True),
+        "user": User((send("DELETE", CONFIG_MAPS.path(DEFAULT, "owner")),)),
+    }
+    return Cluster(promise, programs, (new(CONFIG_MAPS, "owner"), _owned), {"crashes": 1})
+
+
+def held_namespace(bugs: Bugs) -> Cluster:
+    """A namespace is deleted in which a finalizer holds a pod."""
+
+    def is_said(view: View, _states: object) -> bool:
+        found = [each for each in view.all("namespaces") if each["metadata"]["name"] == "demo"]
+        return not view.all("pods/demo") or all(condition(each, "NamespaceContentRemaining") != "False" for each in found)
+
+    promise = Promise("conditions_are_right", "A namespace says what is left in it.", is_said)
+    pod = new(PODS, "p", "demo", metadata={"finalizers": ["example.com/hold"]}, spec=TEMPLATE["spec"])
+    setup = new(NAMESPACES, "demo", ""), new(SERVICE_ACCOUNTS, DEFAULT, "demo"), pod
+    manager = run(bugs, namespace(bugs.of(ControllerBugs())), has_clock=True)
+    programs = {CLOCK: Clock(GRACE_S + 1), "manager": manager, "user": User((send("DELETE", NAMESPACES.path("", "demo")),))}
+    return Cluster(promise, programs, setup, {"time": 2})
+
+
+def account_and_token(bugs: Bugs) -> Cluster:
+    """A service account is created, and a token for it."""
+
+    def is_there(view: View, states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) < 2 or "t" in names(view.all("secrets"))
+
+    annotations = {"kubernetes.io/service-account.name": "bot"}
+    token = new(SECRETS, "t", metadata={"annotations": annotations}, type="kubernetes.io/service-account-token")
+    promise = Promise("tokens_stay", "A token stays as long as its service account.", is_there)
+    manager = run(bugs, tokens(OPTIONS, bugs.of(ControllerBugs())))
+    return Cluster(promise, {"manager": manager, "user": User((new(SERVICE_ACCOUNTS, "bot"), token))})
+
+
+CLUSTERS: Clusters = {
+    "replica-set": replicas,
+    "replica-set-crash": lambda bugs: replicas(bugs, "crashes"),
+    "replica-set-break": lambda bugs: replicas(bugs, "breaks"),
+    "late-events": late_events,
+    "restored-store": restored_store,
+    "restored-store-noticed": partial(restored_store, cancels_watches=True),
+    "daemon-set": daemons,
+    "released-pod": released_pod,
+    "stateful-set": ordinals,
+    "failed-ordinal": failed_ordinal,
+    "endpoints": endpoints,
+    "owner-and-child": owner_and_child,
+    "late-collector": late_collector,
+    "held-namespace": held_namespace,
+    "account-and-token": account_and_token,
+}

@@ -1,0 +1,312 @@
+"""Decisions of the scheduler's plugins while pods come and go: each has a mistake that released versions make."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.model.api import Sent, View
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise, Requests
+from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import IMPORTANT, PRIORITIES, remove
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, TEMPLATE, is_deleted, new, new_node
+from kubeproof.conformance.systems.kubernetes.model.scheduling import WATCHED, SchedulerProgram
+from kubeproof.conformance.systems.kubernetes.model.users import User, send
+from kubeproof.impl.client.requests import (
+    NAMESPACES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    SERVICE_ACCOUNTS,
+    Resource,
+)
+from kubeproof.impl.scheduler.configuration import API_VERSION, KIND, Configuration, read
+from kubeproof.impl.scheduler.configuration import DEFAULT as ONE_PROFILE
+from kubeproof.impl.scheduler.framework.bugs import CORRECT
+
+HIGH: dict[str, Any] = {"priorityClassName": "high"}
+ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
+WEB = {"matchLabels": {"app": "web"}}
+
+
+def pod(name: str, cpu: str = "1", app: str = "", port: int | None = None, **spec: Any) -> Sent:
+    """A pod that may be labelled, and may want a port of its node."""
+    container: dict[str, Any] = {"name": "c", "image": "app", "resources": {"requests": {"cpu": cpu}}}
+    if port:
+        container["ports"] = [{"containerPort": port, "hostPort": port}]
+    return new(PODS, name, metadata={"labels": {"app": app}} if app else {}, spec={"containers": [container], **spec})
+
+
+def no_taints(node: str) -> Sent:
+    """Take away the taint that each new node has until it is ready."""
+    return send("PATCH", NODES.path("", node), {"spec": {"taints": None}})
+
+
+def cluster(
+    bugs: Bugs,
+    promise: Promise,
+    requests: Requests,
+    *setup: Sent,
+    reads: Sequence[Resource] = (),
+    configuration: Configuration = ONE_PROFILE,
+) -> Cluster:
+    """A scheduler whose plugins have these bugs, and a user. It `reads` other kinds beside pods and nodes."""
+    (profile,) = configuration.profiles
+    configuration = configuration._replace(profiles=(profile._replace(bugs=bugs.of(CORRECT)),))
+    watched = WATCHED | {each.plural: each.everywhere for each in reads}
+    scheduler = SchedulerProgram(configuration=configuration, watched=watched)
+    return Cluster(promise, {"scheduler": scheduler, "user": User(requests)}, (ACCOUNT, IMPORTANT, *setup))
+
+
+def stays(name: str, sentence: str = "A pod is evicted only for one that can run in its place.") -> Promise:
+    """The promise that a pod is not evicted."""
+
+    def is_there(view: View, _states: object) -> bool:
+        return not any(is_deleted(each) for each in view.all("pods") if each["metadata"]["name"] == name)
+
+    return Promise("evicted_for_a_reason", sentence, is_there)
+
+
+def avoids(node: str, id_: str, sentence: str) -> Promise:
+    """The promise that the pod `new` does not go to a node."""
+
+    def is_elsewhere(view: View, _states: object) -> bool:
+        return not any(each["spec"].get("nodeName") == node for each in view.all("pods") if each["metadata"]["name"] == "new")
+
+    return Promise(id_, sentence, is_elsewhere)
+
+
+def ending_pod(bugs: Bugs) -> Cluster:
+    """Pods of a workload are spread over two zones, one of which takes no pods. One of them ends, and another one comes."""
+    zones = {name: {"metadata": {"labels": {ZONE: name, HOSTNAME: name}}} for name in "ab"}
+    closed = {"taints": [{"key": "closed", "effect": "NoSchedule"}]}
+    spread = [{"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": WEB}]
+
+    return cluster(
+        bugs,
+        stays("bystander"),
+        (send("DELETE", PODS.path(DEFAULT, "old")), pod("new", "2", "web", topologySpreadConstraints=spread, **HIGH)),
+        new_node("a", "4", **zones["a"]),
+        no_taints("a"),
+        new_node("b", "4", **zones["b"], spec=closed),
+        pod("web", "1", "web", nodeName="a", **HIGH),
+        pod("old", "1", "web", nodeName="a"),
+        pod("bystander", "2", nodeName="a"),
+    )
+
+
+def promised_place(bugs: Bugs) -> Cluster:
+    """A pod that is to be alone waits until another one has left its node. Meanwhile a third one comes."""
+    alone = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": HOSTNAME, "labelSelector": WEB}]}
+
+    def waits(view: View, _states: object) -> bool:
+        return not any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "web")
+
+    return cluster(
+        bugs,
+        Promise("promises_are_kept", "A pod leaves the place to a nominated pod that it must not run beside.", waits),
+        (pod("loner", port=80, affinity={"podAntiAffinity": alone}, **HIGH), pod("web", app="web", **HIGH)),
+        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
+        no_taints("a"),
+        pod("old", port=80, nodeName="a"),
+    )
+
+
+def impossible_pod(bugs: Bugs) -> Cluster:
+    """A pod has a promised place, but its volume claim is gone. Another one would fit."""
+    nomination = send("PATCH", f"{PODS.path(DEFAULT, 'db')}/status", {"status": {"nominatedNodeName": "a"}})
+    claim: dict[str, Any] = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+
+    def runs(view: View, _states: Mapping[str, Any]) -> bool:
+        return any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "small")
+
+    def begins(states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) == 2
+
+    return cluster(
+        bugs,
+        Promise("room_is_given_back", "A pod that cannot run keeps no room.", runs, is_goal=True, begins=begins),
+        (nomination, pod("small")),
+        new_node("a", metadata={"labels": {HOSTNAME: "a"}}),
+        no_taints("a"),
+        pod("db", **claim, **HIGH),
+    )
+
+
+def departed_neighbour(bugs: Bugs) -> Cluster:
+    """A pod keeps away from two apps. One of them is on the only node, and leaves."""
+    apps = {"matchLabels": {"app": "db"}}, WEB
+    terms = [{"topologyKey": HOSTNAME, "labelSelector": each} for each in apps]
+    alone = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+
+    def runs(view: View, _states: Mapping[str, Any]) -> bool:
+        return any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "loner")
+
+    def begins(states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) == 1
+
+    return cluster(
+        bugs,
+        Promise("pods_that_fit_run", "A pod that fits on a node gets one.", runs, is_goal=True, begins=begins),
+        (remove(PODS, "db"),),
+        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
+        no_taints("a"),
+        pod("db", app="db", nodeName="a"),
+        pod("loner", affinity=alone),
+    )
+
+
+def excluded_namespace(bugs: Bugs) -> Cluster:
+    """A pod wants to run beside a cache, but not beside that of the namespace `infra`, which is the only one."""
+    others = {"matchExpressions": [{"key": "team", "operator": "NotIn", "values": ["infra"]}]}
+    term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "cache"}}, "namespaceSelector": others}
+    beside = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    return cluster(
+        bugs,
+        avoids("a", "affinity_is_kept", "A pod runs beside pods of the namespaces that its affinity chooses."),
+        (pod("new", affinity=beside),),
+        new(NAMESPACES, "infra", "", metadata={"labels": {"team": "infra"}}),
+        new(SERVICE_ACCOUNTS, DEFAULT, "infra"),
+        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
+        no_taints("a"),
+        new(PODS, "cache", "infra", metadata={"labels": {"app": "cache"}}, spec=TEMPLATE["spec"] | {"nodeName": "a"}),
+        reads=(NAMESPACES,),
+    )
+
+
+def requests_as_a_whole(bugs: Bugs) -> Cluster:
+    """A pod requests CPUs as a whole, not for its container. With it, one node would be used to 75 %, the other one to 50 %."""
+    whole = {"resources": {"requests": {"cpu": "3"}}, "containers": TEMPLATE["spec"]["containers"]}
+    return cluster(
+        bugs,
+        avoids("small", "least_used_first", "A pod goes to the node that is used least with it."),
+        (new(PODS, "new", spec=whole),),
+        new_node("small", "4"),
+        no_taints("small"),
+        new_node("large", "16"),
+        no_taints("large"),
+        pod("old", "5", nodeName="large"),
+    )
+
+
+def claim_of_another(bugs: Bugs) -> Cluster:
+    """A claim is in use that only one pod may use. Another namespace has a pod with a claim of the same name."""
+
+    def claim(namespace: str) -> tuple[Sent, ...]:
+        size, modes = {"storage": "1Gi"}, ["ReadWriteOncePod"]
+        disk = {"driver": "example.com", "volumeHandle": namespace}
+        holder = {"namespace": namespace, "name": "data"}
+        volume = {"accessModes": modes, "capacity": size, "csi": disk, "claimRef": holder}
+        wanted = {"accessModes": modes, "resources": {"requests": size}, "storageClassName": "", "volumeName": namespace}
+        is_bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+        return (
+            new(PERSISTENT_VOLUMES, namespace, "", spec=volume),
+            new(PERSISTENT_VOLUME_CLAIMS, "data", namespace, metadata=is_bound, spec=wanted),
+        )
+
+    spec = TEMPLATE["spec"] | {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
+    return cluster(
+        bugs,
+        stays("bystander"),
+        (new(PODS, "new", spec=spec | HIGH),),
+        new(NAMESPACES, "batch", ""),
+        new(SERVICE_ACCOUNTS, DEFAULT, "batch"),
+        *claim(DEFAULT),
+        *claim("batch"),
+        new_node("a"),
+        no_taints("a"),
+        new_node("b"),
+        no_taints("b"),
+        new(PODS, "db", spec=spec | HIGH | {"nodeName": "a"}),
+        new(PODS, "bystander", "batch", spec=spec | {"nodeName": "b"}),
+        reads=(PERSISTENT_VOLUMES, PERSISTENT_VOLUME_CLAIMS),
+    )
+
+
+def shared_port(bugs: Bugs) -> Cluster:
+    """Two pods have the same port of their node, as they have named the node themselves. A third one wants it, too."""
+    return cluster(
+        bugs,
+        stays("bystander"),
+        (pod("new", port=80, **HIGH),),
+        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
+        no_taints("a"),
+        pod("proxy", port=80, nodeName="a", **HIGH),
+        pod("bystander", port=80, nodeName="a"),
+    )
+
+
+def uneven_zones(bugs: Bugs) -> Cluster:
+    """All pods of a namespace are spread over two zones. One has two of them, and the other one takes no pods."""
+    spread = [{"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {}}]
+    closed = {"taints": [{"key": "closed", "effect": "NoSchedule"}]}
+    return cluster(
+        bugs,
+        avoids("a", "spread_evenly", "A pod goes to no zone that has too many already."),
+        (pod("new", topologySpreadConstraints=spread),),
+        new_node("a", "4", metadata={"labels": {ZONE: "a"}}),
+        no_taints("a"),
+        new_node("b", "4", metadata={"labels": {ZONE: "b"}}, spec=closed),
+        pod("first", nodeName="a"),
+        pod("second", nodeName="a"),
+    )
+
+
+def protected_pod(bugs: Bugs) -> Cluster:
+    """A pod may take the place of one that a disruption budget protects, or of a more important one that has no budget."""
+    counts = {"disruptionsAllowed": 0, "currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 1}
+    budget = POD_DISRUPTION_BUDGETS.path(DEFAULT, "keep")
+    return cluster(
+        bugs,
+        stays("protected", "Preemption spares a pod that a disruption budget protects, if another one will do."),
+        (pod("new", **HIGH),),
+        new(PRIORITIES, "low", "", value=10),
+        new(NAMESPACES, "other", ""),
+        new(SERVICE_ACCOUNTS, DEFAULT, "other"),
+        new(POD_DISRUPTION_BUDGETS, "keep", spec={"minAvailable": 1, "selector": {}}),
+        send("PATCH", f"{budget}/status", {"status": counts}),
+        new_node("a"),
+        no_taints("a"),
+        new_node("b"),
+        no_taints("b"),
+        pod("protected", nodeName="a"),
+        pod("plain", nodeName="b", priorityClassName="low")._replace(url=PODS.path("other")),
+        reads=(POD_DISRUPTION_BUDGETS,),
+    )
+
+
+def small_cluster(bugs: Bugs) -> Cluster:
+    """The scheduler is to look at one in ten nodes for pods to preempt. There is one node."""
+    few = {"name": "DefaultPreemption", "args": {"minCandidateNodesAbsolute": 0}}
+
+    def gives_way(view: View, _states: Mapping[str, Any]) -> bool:
+        return any(is_deleted(each) for each in view.all("pods") if each["metadata"]["name"] == "old")
+
+    def begins(states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) == 1
+
+    return cluster(
+        bugs,
+        Promise("important_pods_run", "An important pod takes the place of another one.", gives_way, is_goal=True, begins=begins),
+        (pod("new", **HIGH),),
+        new_node("a"),
+        no_taints("a"),
+        pod("old", nodeName="a"),
+        configuration=read({"apiVersion": API_VERSION, "kind": KIND, "profiles": [{"pluginConfig": [few]}]}),
+    )
+
+
+CLUSTERS: Clusters = {
+    "ending-pod": ending_pod,
+    "promised-place": promised_place,
+    "impossible-pod": impossible_pod,
+    "departed-neighbour": departed_neighbour,
+    "excluded-namespace": excluded_namespace,
+    "requests-as-a-whole": requests_as_a_whole,
+    "claim-of-another": claim_of_another,
+    "shared-port": shared_port,
+    "uneven-zones": uneven_zones,
+    "protected-pod": protected_pod,
+    "small-cluster": small_cluster,
+}

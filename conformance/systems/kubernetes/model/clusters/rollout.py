@@ -1,0 +1,100 @@
+"""A Deployment that rolls its pods from one template to the next, while its controller manager is late or crashes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from kubeproof.conformance.explore.system import Event
+from kubeproof.conformance.systems.kubernetes.model.api import START, Sent, View, uid
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
+from kubeproof.conformance.systems.kubernetes.model.manager import Manager
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, condition, new, report
+from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
+from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
+from kubeproof.conformance.systems.kubernetes.model.users import User, send
+from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.rollout import HASH
+
+LAG = 3
+"""A step of the Deployment controller makes up to three changes of a kind."""
+OLD = LABELS | {HASH: "old"}
+REVISION = {"deployment.kubernetes.io/revision": "1"}
+
+
+@dataclass(frozen=True)
+class Readiness(Program):
+    """Kubelets, which report each new pod as ready at some time."""
+
+    def initial(self) -> str:
+        return "idle"
+
+    def events(self, _state: str) -> Iterator[Event]:
+        yield Event("report")
+
+    def do(self, state: str, _event: Event) -> Work:
+        pods = (yield Call(API, send("GET", PODS.path(DEFAULT)))).body["items"]
+        waiting = [pod["metadata"]["name"] for pod in pods if condition(pod, "Ready") != "True"]
+        if not waiting:
+            return None
+        yield Call(API, report(waiting[0]), is_write=True)
+        return Done(state)
+
+
+def _template(image: str, labels: Object = LABELS) -> Object:
+    return {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "c", "image": image}]}}
+
+
+def _owned(kind: str, number: int) -> Object:
+    """The metadata of an object that belongs to the one which the request of this number has made."""
+    owner = {"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": uid(number), "controller": True}
+    return {"labels": OLD, "annotations": REVISION, "ownerReferences": [owner]}
+
+
+def _condition(type_: str, reason: str, message: str) -> Object:
+    times = dict.fromkeys(("lastTransitionTime", "lastUpdateTime"), timestamp(START))
+    return {"type": type_, "status": "True", "reason": reason, "message": message} | times
+
+
+def _setup() -> Iterator[Sent]:
+    """A Deployment with one pod that is available. All controllers have reported that, and have nothing to do."""
+    strategy, selector = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}, {"matchLabels": LABELS}
+    spec = {"replicas": 1, "selector": selector, "template": _template("app:1"), "strategy": strategy}
+    yield ACCOUNT
+    yield new(DEPLOYMENTS, "web", metadata={"annotations": REVISION}, spec=spec)
+    spec = {"replicas": 1, "selector": {"matchLabels": OLD}, "template": _template("app:1", OLD)}
+    yield new(REPLICA_SETS, "web", metadata=_owned("Deployment", 2), spec=spec)
+    yield new(PODS, "web-1", metadata=_owned("ReplicaSet", 3), spec=_template("app:1")["spec"])
+    yield report("web-1")
+    counts = dict.fromkeys(("observedGeneration", "replicas", "readyReplicas", "availableReplicas"), 1) | {
+        "terminatingReplicas": 0
+    }
+    yield send("PATCH", f"{REPLICA_SETS.path(DEFAULT, 'web')}/status", {"status": counts | {"fullyLabeledReplicas": 1}})
+    conditions = [
+        _condition("Available", "MinimumReplicasAvailable", "Deployment has minimum availability."),
+        _condition("Progressing", "NewReplicaSetAvailable", 'ReplicaSet "web" has successfully progressed.'),
+    ]
+    status: Object = counts | {"updatedReplicas": 1, "conditions": conditions}
+    yield send("PATCH", f"{DEPLOYMENTS.path(DEFAULT, 'web')}/status", {"status": status})
+
+
+def rolling_update(bugs: Bugs) -> Cluster:
+    """A Deployment with one pod gets another image. One more pod may exist meanwhile."""
+
+    def is_available(view: View, _states: object) -> bool:
+        return any(condition(pod, "Ready") == "True" for pod in view.all("pods"))
+
+    image = send("PATCH", DEPLOYMENTS.path(DEFAULT, "web"), {"spec": {"template": _template("app:2")}})
+    controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
+    manager = Unhurried(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, crashes=True, is_flat=True))
+    promise = Promise("enough_are_available", "During a rolling update a pod is always available.", is_available)
+    programs = {"manager": manager, "kubelets": Readiness(), "user": User((image,))}
+    return Cluster(promise, programs, tuple(_setup()), {"crashes": 1}, is_flat=True)
+
+
+CLUSTERS: Clusters = {"rolling-update": rolling_update}

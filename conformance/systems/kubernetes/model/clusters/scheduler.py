@@ -1,0 +1,140 @@
+"""The scheduler: what it remembers, what it has not seen yet, and bindings whose outcome it does not know."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.model import api
+from kubeproof.conformance.systems.kubernetes.model.api import View
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise, Requests
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, new, new_node, new_pod
+from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
+from kubeproof.conformance.systems.kubernetes.model.users import User, send
+from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.impl.client.requests import NODES, PODS, Resource
+from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
+from kubeproof.impl.scheduler.configuration import DEFAULT as ONE_PROFILE
+from kubeproof.impl.scheduler.scheduler import Scheduler
+
+(PROFILE,) = ONE_PROFILE.profiles
+TWO_PROFILES = ONE_PROFILE._replace(profiles=(PROFILE, PROFILE._replace(scheduler_name="other")))
+PRIORITIES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
+
+
+def remove(resource: Resource, name: str) -> api.Sent:
+    """Delete an object at once."""
+    namespace = "" if resource == NODES else DEFAULT
+    return send("DELETE", resource.path(namespace, name), {"gracePeriodSeconds": 0})
+
+
+def scheduler(bugs: Bugs, **faults: Any) -> SchedulerProgram:
+    """The scheduler with its documented bugs."""
+    return SchedulerProgram(bugs.of(SchedulerBugs()), **faults)
+
+
+# ---- what it remembers
+
+
+def _remembers_rightly(bugs: SchedulerBugs, view: View, states: Mapping[str, Any]) -> bool:
+    """Whether a scheduler that has seen everything, and waits for nothing, knows the nodes and their pods."""
+    state = states["scheduler"]
+    if not isinstance(state, Scheduling) or any(state.pending) or state.calls or state.scheduler.tasks:
+        return True
+    known = Scheduler.restore(state.scheduler, api.START, ONE_PROFILE, bugs).snapshot(PROFILE)
+    seen = {
+        name: (node.node.object["status"]["allocatable"], {pod.uid for pod in node.pods}) for name, node in known.nodes.items()
+    }
+    pods = view.all("pods")
+    there = {
+        node["metadata"]["name"]: (
+            node["status"]["allocatable"],
+            {pod["metadata"]["uid"] for pod in pods if pod["spec"].get("nodeName") == node["metadata"]["name"]},
+        )
+        for node in view.all("nodes")
+    }
+    promised = {pod.uid for each in known.nominated.values() for pod in each}
+    return seen == there and promised <= {pod["metadata"]["uid"] for pod in pods}
+
+
+def memory(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
+    """A cluster in which users do this while pods are scheduled, and watches may break."""
+
+    def cluster(bugs: Bugs) -> Cluster:
+        program = scheduler(bugs, breaks=bool(breaks), ticks=False)
+        sentence = "When the scheduler has seen everything, it knows what there is."
+        promise = Promise("memory_is_right", sentence, partial(_remembers_rightly, program.bugs))
+        budgets = {"breaks": breaks} if breaks else {}
+        return Cluster(promise, {"scheduler": program, "user": User(requests)}, (ACCOUNT, new_node("a"), *setup), budgets)
+
+    return cluster
+
+
+# ---- room
+
+
+def has_room(view: View, _states: object) -> bool:
+    """Whether no node has more pods than it has room for."""
+    used: Counter[str] = Counter()
+    for pod in view.all("pods"):
+        if node := pod["spec"].get("nodeName"):
+            used[node] += parse(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"]).nanos
+    free = {node["metadata"]["name"]: parse(node["status"]["allocatable"]["cpu"]).nanos for node in view.all("nodes")}
+    return all(amount <= free.get(node, 0) for node, amount in used.items())
+
+
+ROOM = Promise("nodes_have_room", "No node has more pods than it has room for.", has_room)
+
+
+def unknown_binding(bugs: Bugs) -> Cluster:
+    """The answer to a binding gets lost."""
+    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
+    return Cluster(ROOM, {"scheduler": scheduler(bugs, lost_answers=True)}, setup, {"lost answers": 1})
+
+
+def late_binding(bugs: Bugs) -> Cluster:
+    """The event about a binding takes long."""
+    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
+    return Cluster(ROOM, {"scheduler": scheduler(bugs)}, setup)
+
+
+def changed_pod(bugs: Bugs) -> Cluster:
+    """A pod is changed while it is being bound."""
+    change = send("PATCH", PODS.path(DEFAULT, "first"), {"metadata": {"labels": {"changed": "yes"}}})
+    user = User((change, new_pod("second"), new_pod("third")))
+    setup = ACCOUNT, new_node("a"), new_node("b"), new_pod("first")
+    return Cluster(ROOM, {"scheduler": scheduler(bugs, ticks=False), "user": user}, setup)
+
+
+def two_profiles(bugs: Bugs) -> Cluster:
+    """Two pods name two profiles of a scheduler."""
+    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second", schedulerName="other")
+    return Cluster(ROOM, {"scheduler": scheduler(bugs, configuration=TWO_PROFILES, ticks=False)}, setup)
+
+
+def two_schedulers(_bugs: Bugs, others: int = 1) -> Cluster:
+    """A scheduler has lost its lease and binds one more pod, while the next one leads."""
+    program = SchedulerProgram(ticks=False)
+    setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
+    return Cluster(ROOM, {f"scheduler {number}": program for number in range(1 + others)}, setup)
+
+
+IMPORTANT = new(PRIORITIES, "high", "", value=1000)
+CLUSTERS: Clusters = {
+    "deleted-node": memory(remove(NODES, "a"), new_node("b"), breaks=1),
+    "deleted-pod": memory(remove(PODS, "old"), setup=(new_pod("old"),), breaks=1),
+    "returned-node": memory(remove(NODES, "a"), new_node("a", "500m"), setup=(new_pod("old"),)),
+    "deleted-preemptor": memory(
+        new_pod("important", priorityClassName="high"),
+        remove(PODS, "important"),
+        setup=(IMPORTANT, new_pod("victim", nodeName="a")),
+    ),
+    "unknown-binding": unknown_binding,
+    "late-binding": late_binding,
+    "changed-pod": changed_pod,
+    "two-profiles": two_profiles,
+    "two-schedulers": two_schedulers,
+    "one-scheduler": lambda bugs: two_schedulers(bugs, others=0),
+}

@@ -1,0 +1,163 @@
+"""Failover: masters with a controller manager and a scheduler each, while users delete pods and scale their ReplicaSet.
+
+What clients can observe is searched for separately: each with the shortest schedule, or proof that it cannot happen here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from kubeproof.conformance.explore.system import Event, Model, Property, Recoverable, Symmetry
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import Api, Sent, Stored, View
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
+from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import REPLICA_SET
+from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import has_room
+from kubeproof.conformance.systems.kubernetes.model.flat import without_old_status
+from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leading, Leases
+from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
+from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, KNOWN_BUGS, describe
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Component, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
+from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
+from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS
+from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
+
+FAULTS = ("crash", "pause", "partition", "none")
+POD = {
+    "metadata": {"labels": LABELS},
+    "spec": {
+        "containers": [{"name": "c", "image": "app", "resources": {"requests": {"cpu": "1"}}}],
+        "terminationGracePeriodSeconds": 0,
+        "tolerations": [{"operator": "Exists"}],
+    },
+}
+
+
+def model(
+    masters: int = 3,
+    nodes: int = 2,
+    replicas: int = 1,
+    faults: int = 1,
+    deletions: int = 0,
+    scalings: int = 0,
+    lag: int = 2,
+    fault: str = "crash",
+    symmetry: bool = True,
+    every_order: bool = False,
+    bugs: Sequence[str] = (),
+) -> Model:
+    """Build the model. `fault` happens to masters so many times; users delete pods, and change the number of replicas.
+
+    Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written. As all replicas are created
+    in one step, it is at least their number. With `every_order` they see each change in a step of its own, else see unhurried.py.
+    """
+    require_known("bugs", bugs, KNOWN_BUGS)
+    if replicas + bool(scalings) > nodes:
+        problem = "expected at most the number of nodes, of which each has room for one pod; with scalings, one less"
+        raise InvalidInput("size.replicas", None, problem)
+    lag = max(lag, replicas + bool(scalings))
+    template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
+    setup = (ACCOUNT, *[new_node(f"node-{each}") for each in range(nodes)], new(REPLICA_SETS, "web", spec=template))
+    programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
+    on = Bugs(bugs)
+    controllers = (replica_set(on.of(ControllerBugs())),)
+    manager = Manager(lambda _: controllers, on.of(ClientBugs()), lag=lag, is_flat=True)
+    scheduler = SchedulerProgram(on.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_flat=True, waits=False)
+    for master in range(masters):
+        for lock, (name, each) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
+            program = each if every_order else Unhurried(each, without_old_status)
+            may_crash = fault in ("crash", "partition")
+            programs[f"{name} {master}"] = Leading(program, f"{name} {master}", lock, may_crash=may_crash)
+
+    def operations(view: View) -> Iterator[tuple[Event, Sent]]:
+        for pod in view.all("pods") if deletions else ():
+            yield Event("delete pod", costs="deletions"), send("DELETE", PODS.path(DEFAULT, pod["metadata"]["name"]))
+        for count in (replicas - 1, replicas + 1) if scalings else ():
+            yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
+
+    watches = {name: program.paths for name, program in programs.items()}
+    server = Api(setup, watches, is_flat=True, operations=operations)
+    budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: int(fault == "partition")}
+    budgets["pauses" if fault == "pause" else "crashes"] = faults if fault != "none" else 0
+    system = Programs({API: server, **programs}, has_late_writes=fault == "partition")
+    return Model(
+        system,
+        system.names,
+        messages_max=0,
+        chain_max=CHAIN_MAX,
+        budgets=budgets,
+        symmetry=_alike(masters) if symmetry else None,
+        observable=tuple(_observable(server, replicas)),
+        recoverable=(_recovery(server, tuple(budgets)),),
+        describe=describe,
+    )
+
+
+vars(model)["choices"] = {"fault": FAULTS}
+
+
+def _observable(server: Api, replicas: int) -> Iterator[Property]:
+    def no_more_pods(state: Any) -> bool:
+        if not isinstance(state, Stored):
+            return True
+        view = View(server, state)
+        wanted: int = view.all("replicasets")[0]["spec"]["replicas"]
+        return len(view.all("pods")) <= max(replicas, wanted)
+
+    def rooms(state: Any) -> bool:
+        return not isinstance(state, Stored) or has_room(View(server, state), None)
+
+    def one_leader(one: Any, other: Any) -> bool:
+        one, other = (each.before if isinstance(each, Busy) else each for each in (one, other))
+        return not (_works(one) and _works(other) and type(one) is type(other))
+
+    yield Property("more_pods", "There are more pods than anybody has requested.", no_more_pods)
+    yield Property("two_leaders", "Two leaders of the same kind work at the same time.", one_leader, 2)
+    yield Property("overcommitted_node", "A node has more pods than it has room for.", rooms)
+
+
+def _works(state: Any) -> bool:
+    return isinstance(state, Scheduling) or (isinstance(state, Managing) and state.workers is not None)
+
+
+def _recovery(server: Api, without: tuple[str, ...]) -> Recoverable:
+    def runs(*states: Any) -> bool:
+        view = View(server, states[0])
+        pods = view.all("pods")
+        return len(pods) == view.all("replicasets")[0]["spec"]["replicas"] and all(pod["spec"].get("nodeName") for pod in pods)
+
+    return Recoverable("no_lost_pod", "All replicas can get a node again, without further faults.", runs, without=without)
+
+
+def _alike(masters: int) -> Symmetry:
+    """Masters are interchangeable, each with all its programs."""
+    blocks = tuple([(2 + 2 * master, 3 + 2 * master) for master in range(masters)])
+
+    def rename(value: Any, numbers: tuple[int, ...]) -> Any:
+        masters = {old: (numbers[block[0]] - 2) // 2 for old, block in enumerate(blocks)}
+        names = {f"{name} {old}": f"{name} {new}" for old, new in masters.items() for name in ("manager", "scheduler")}
+        return _renamed(value, numbers, names)
+
+    return Symmetry((blocks,), rename)
+
+
+def _renamed(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> Any:
+    """A state or message with other masters. Only Leases and their requests name them."""
+    if isinstance(value, Component):
+        return Component(numbers[value])
+    if isinstance(value, str):
+        return names.get(value, value)
+    if isinstance(value, Managing | Scheduling | Stored | Sent):
+        return value
+    if isinstance(value, tuple):
+        parts = [_renamed(each, numbers, names) for each in value]
+        return type(value)(*parts) if hasattr(value, "_fields") else tuple(parts)
+    return value

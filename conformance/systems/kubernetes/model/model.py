@@ -1,0 +1,166 @@
+"""The model of a cluster: its programs beside the API servers, with everything that may happen."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import fields, is_dataclass, replace
+from typing import Any
+
+from kubeproof.conformance.explore.system import Model, Property, Recoverable
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import REPEATED, RESTORES, Api, Got, Opened, Seen, Sent, Stored, View
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Promise
+from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
+from kubeproof.conformance.systems.kubernetes.model.leadership import Lock
+from kubeproof.conformance.systems.kubernetes.model.manager import NOTHING, Manager, Managing
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.scheduling import Scheduling
+from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
+from kubeproof.impl.apiserver.bugs import KNOWN_BUGS as SERVER_BUGS
+from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
+from kubeproof.impl.client.bugs import KNOWN_BUGS as CLIENT_BUGS
+from kubeproof.impl.cloud.bugs import KNOWN_BUGS as CLOUD_BUGS
+from kubeproof.impl.controllers.bugs import KNOWN_BUGS as CONTROLLER_BUGS
+from kubeproof.impl.node.bugs import KNOWN_BUGS as NODE_BUGS
+from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
+from kubeproof.impl.scheduler.framework.bugs import KNOWN_BUGS as PLUGIN_BUGS
+
+KNOWN_BUGS = {
+    **SERVER_BUGS,
+    **CLIENT_BUGS,
+    **CLOUD_BUGS,
+    **CONTROLLER_BUGS,
+    **NODE_BUGS,
+    **SCHEDULER_BUGS,
+    **PLUGIN_BUGS,
+}
+CHAIN_MAX = 400
+"""A step may send dozens of requests, and each informs all who watch."""
+
+
+def model(
+    cluster: str = "replica-set",
+    late: int = 0,
+    crashes: int = 0,
+    breaks: int = 0,
+    lost_answers: int = 0,
+    bugs: Sequence[str] = (),
+) -> Model:
+    """Build the model of a cluster, with faults beside its own.
+
+    `late` writes take time while everything else goes on. Controllers and schedulers crash, their watches break, and schedulers
+    get no answer, so many times.
+    """
+    require_known("bugs", bugs, KNOWN_BUGS)
+    on = Bugs(bugs)
+    faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
+    made = _with_faults(cluster, CLUSTERS[cluster](on), {name: count for name, count in faults.items() if count})
+    if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in made.programs.values()):
+        problem = f"expected 0 for {cluster}: machines and clouds change at the end of a step, whatever is late"
+        raise InvalidInput("size.late", None, problem)
+    watches = {name: program.paths for name, program in made.programs.items()}
+    server = Api(
+        made.setup,
+        watches,
+        on.of(ServerBugs()),
+        made.lagging,
+        history=made.history,
+        has_repeated=REPEATED in made.budgets,
+        has_backup=RESTORES in made.budgets,
+        cancels_watches=made.cancels_watches,
+        is_flat=made.is_flat,
+    )
+    budgets: dict[str, int | None] = {**made.budgets, **({LATE: late} if late else {})}
+    system = Programs({API: server, **made.programs}, has_late_writes=LATE in budgets)
+    return Model(
+        system,
+        system.names,
+        messages_max=0,
+        chain_max=CHAIN_MAX,
+        budgets=budgets,
+        describe=describe,
+        **_promised(server, system.names, made, tuple(name for name in budgets if name != "time")),
+    )
+
+
+def _with_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Cluster:
+    """The cluster with these faults of its programs."""
+    for fault in faults:
+        if not any(_switch(fault) in _fields(program) for program in cluster.programs.values()):
+            raise InvalidInput(f"size.{_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its programs")
+    programs = {name: _faulty(program, faults) for name, program in cluster.programs.items()}
+    return cluster._replace(programs=programs, budgets={**cluster.budgets, **faults})
+
+
+def _switch(fault: str) -> str:
+    return fault.replace(" ", "_")
+
+
+def _fields(program: Program) -> set[str]:
+    if isinstance(program, Unhurried):
+        return _fields(program.program)
+    return {field.name for field in fields(program)} if is_dataclass(program) else set()
+
+
+def _faulty(program: Program, faults: Iterable[str]) -> Program:
+    if isinstance(program, Unhurried):
+        return replace(program, program=_faulty(program.program, faults))
+    switches = {*map(_switch, faults)} & _fields(program)
+    return replace(program, **dict.fromkeys(switches, True)) if switches else program  # type: ignore[type-var]
+
+
+def _promised(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple[str, ...]) -> dict[str, Any]:
+    promise: Promise = cluster.promise
+
+    def holds(*states: Any) -> bool:
+        before: list[Any] = [each.before if isinstance(each, Busy) else each for each in states]
+        return promise.holds(View(server, before[0]), dict(zip(names, before, strict=True)))
+
+    if not promise.is_goal:
+        return {"always": (Property(promise.id, promise.sentence, holds, None),)}
+
+    def begins(*states: Any) -> bool:
+        return promise.begins(dict(zip(names, states, strict=True)))
+
+    return {"recoverable": (Recoverable(promise.id, promise.sentence, holds, begins, faults),)}
+
+
+vars(model)["choices"] = {"cluster": tuple(CLUSTERS)}
+
+
+def describe(value: Any) -> str:
+    """A state in a few words."""
+    match value:
+        case Stored():
+            written = ", ".join(_change(*change) for change in value.log[-1]) if value.log else "nothing"
+            return f"write {len(value.log)}: {written}"
+        case Managing(workers=None):
+            return "stopped"
+        case Managing() | Scheduling():
+            return f"{sum(map(len, value.pending))} events to see"
+        case Sent():
+            return f"{value.method} {value.url}"
+        case Seen():
+            return f"{value.type} {json.loads(value.text).get('metadata', {}).get('name', '')}"
+        case Lock(record=record):
+            holder = f"held by {record.holder_identity}" if record else "free"
+            return f"{holder}{', not renewed' if value.is_silent else ''}"
+        case Got():
+            return str(value.code)
+        case Opened():
+            return f"{len(value.first)} events"
+        case tuple():
+            return ", ".join(map(describe, value)) or "nothing yet"
+    return str(value)
+
+
+def _change(key: str, data: str | None) -> str:
+    name = key.removeprefix("/registry/")
+    if data is None:
+        return f"{name} deleted"
+    value = json.loads(data)
+    node = value.get("spec", {}).get("nodeName") if value.get("kind") == "Pod" else None
+    ends = " ends" if "deletionTimestamp" in value.get("metadata", {}) else ""
+    return name + (f" on {node}" if node else "") + ends

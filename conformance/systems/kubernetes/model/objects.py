@@ -1,0 +1,65 @@
+"""The objects of small clusters, and requests about them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.model.api import Sent
+from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.impl.client.requests import NODES, PODS, SERVICE_ACCOUNTS, Object, Resource
+
+LABELS = {"app": "web"}
+READY = [{"type": "Ready", "status": "True"}]
+TEMPLATE: Object = {"metadata": {"labels": LABELS}, "spec": {"containers": [{"name": "c", "image": "app"}]}}
+DEFAULT = "default"
+
+
+def new(resource: Resource, name: str, namespace: str = DEFAULT, server: int = 0, **fields: Any) -> Sent:
+    """Create an object. `metadata` is completed with the name."""
+    value = fields | {"metadata": {"name": name} | fields.get("metadata", {})}
+    return send("POST", resource.path(namespace), value, server)
+
+
+ACCOUNT = new(SERVICE_ACCOUNTS, DEFAULT)
+"""Pods need it."""
+
+
+def new_node(name: str, cpu: str = "1", **fields: Any) -> Sent:
+    """A node with room for one pod."""
+    status = {"allocatable": {"cpu": cpu, "pods": "10"}, "conditions": READY}
+    return new(NODES, name, "", **{"status": status, **fields})
+
+
+def new_pod(name: str, cpu: str = "1", metadata: Object | None = None, **spec: Any) -> Sent:
+    """A pod that needs one CPU, and tolerates every taint."""
+    container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": cpu}}}
+    spec = {"containers": [container], "tolerations": [{"operator": "Exists"}]} | spec
+    return new(PODS, name, metadata=metadata or {}, spec=spec)
+
+
+def workload(resource: Resource, **spec: Any) -> Sent:
+    """A workload with pods of its own."""
+    return new(resource, "web", spec={"selector": {"matchLabels": LABELS}, "template": TEMPLATE, **spec})
+
+
+def report(name: str, ready: str = "True") -> Sent:
+    """The kubelet's report that a pod runs."""
+    conditions = [{"type": "Ready", "status": ready}]
+    status = {"phase": "Running", "podIP": "10.0.0.1", "podIPs": [{"ip": "10.0.0.1"}], "conditions": conditions}
+    return send("PATCH", f"{PODS.path(DEFAULT, name)}/status", {"status": status})
+
+
+def names(objects: list[Object]) -> set[str]:
+    """Their names."""
+    return {each["metadata"]["name"] for each in objects}
+
+
+def is_deleted(value: Object) -> bool:
+    """Whether an object is being deleted."""
+    return "deletionTimestamp" in value["metadata"]
+
+
+def condition(value: Object, type_: str) -> str:
+    """The status of a condition, "" if there is none."""
+    found = [each["status"] for each in value["status"].get("conditions") or () if each["type"] == type_]
+    return str(found[0]) if found else ""

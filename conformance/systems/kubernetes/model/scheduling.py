@@ -1,0 +1,156 @@
+"""kube-scheduler as a component. Its requests are sent one by one, so others act in between, and responses get lost."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kubeproof.conformance.explore.system import Event
+from kubeproof.conformance.systems.kubernetes.model import api
+from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen, Sent
+from kubeproof.conformance.systems.kubernetes.model.informers import (
+    BREAK,
+    START,
+    Pending,
+    announced,
+    opened,
+    put,
+    to_see,
+    watch_event,
+)
+from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.client.informer import NEWEST_STATE
+from kubeproof.impl.client.requests import NODES
+from kubeproof.impl.scheduler.bugs import NO_BUGS, Bugs
+from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
+from kubeproof.impl.scheduler.process import PODS
+from kubeproof.impl.scheduler.queue import QueuedPod
+from kubeproof.impl.scheduler.scheduler import Call as SchedulerCall
+from kubeproof.impl.scheduler.scheduler import Scheduler, SchedulerState
+
+STOPPED = "stopped"
+TICK_S = 31
+"""Enough for all pauses to end, and for all bugs that forget something after a while."""
+WATCHED = {"pods": PODS, "nodes": NODES.everywhere}
+
+
+class Scheduling(NamedTuple):
+    """A scheduler that runs: its state, the requests that it has not sent yet, and what it has not seen."""
+
+    scheduler: SchedulerState
+    calls: tuple[tuple[int, Sent], ...]
+    pending: Pending
+
+
+@dataclass(frozen=True)
+class SchedulerProgram(Program):
+    """`choices` is how many of several equally good nodes are tried. If it `waits`, others act between two of its requests; else
+    it gets all responses at once. `is_flat`: see flat.py.
+    """
+
+    bugs: Bugs = NO_BUGS
+    configuration: Configuration = DEFAULT
+    watched: Mapping[str, str] = field(default_factory=lambda: WATCHED)
+    lag: int = 8
+    choices: int = 1
+    crashes: bool = False
+    breaks: bool = False
+    lost_answers: bool = False
+    ticks: bool = True
+    is_flat: bool = False
+    waits: bool = True
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        return tuple(self.watched.values())
+
+    def initial(self) -> Hashable:
+        return STOPPED
+
+    def events(self, state: Scheduling | str) -> Iterator[Event]:
+        if not isinstance(state, Scheduling):
+            yield Event(START)
+            return
+        yield from to_see(state.pending)
+        if state.scheduler.queue.active or state.scheduler.queue.backoff:
+            yield from (Event("schedule", choice) for choice in range(self.choices))
+        if state.calls:
+            yield Event("request")
+            if self.lost_answers:
+                yield Event("request without an answer", costs="lost answers")
+        if self.ticks:
+            yield Event("tick")
+        if self.crashes:
+            yield Event("crash", costs="crashes")
+        if self.breaks:
+            yield from (Event(BREAK, at, "breaks") for at in range(len(state.pending)))
+
+    def do(self, state: Scheduling | str, event: Event) -> Work:
+        if event.name == "crash":
+            return Done(STOPPED)
+        if event.name == START:
+            return (yield from self._start())
+        assert isinstance(state, Scheduling)
+        scheduler = Scheduler.restore(state.scheduler, api.START, self.configuration, self.bugs)
+        calls, pending, argument, now = state.calls, state.pending, event.argument, api.START
+        match event.name:
+            case "see":
+                assert isinstance(argument, int)
+                first, *rest = pending[argument]
+                kind, value = watch_event(first)
+                new = scheduler.observe([*self.watched][argument], value, now, is_deleted=kind == "DELETED")
+                pending = put(pending, argument, tuple(rest))
+            case "watch breaks":
+                assert isinstance(argument, int)
+                begun = yield from opened(self.paths[argument], NEWEST_STATE, 0, now)
+                new = scheduler.replace([*self.watched][argument], [watch_event(each).object for each in begun.first], now)
+                pending = put(pending, argument, begun.later)
+            case "schedule":
+                found = scheduler.schedule(now, lambda best: sorted(best)[min(int(str(argument)), len(best) - 1)])
+                if found is None:
+                    return None
+                new = found
+            case "tick":
+                now += TICK_S
+                new = scheduler.tick(now)
+            case _:
+                (number, sent), *others = calls
+                got: Got = yield Call(API, sent, is_write=sent.method != "GET")
+                response = Response(got.code, got.body) if event.name == "request" else None
+                calls, new = tuple(others), scheduler.receive(number, response, now)
+        while new and not self.waits:
+            number, request = new.pop(0)
+            got = yield Call(API, Sent.of(request), is_write=request.method != "GET")
+            new += scheduler.receive(number, Response(got.code, got.body), now)
+        after = Scheduling(_simple(scheduler.export(now)), (*calls, *_sent(new)), pending)
+        return None if after == state else Done(after)
+
+    def observe(self, state: Scheduling | str, news: Seen, *, can_wait: bool = True) -> Hashable | None:
+        if not isinstance(state, Scheduling):
+            return state
+        return announced(state, self.paths, news, self.lag if can_wait else None, is_flat=self.is_flat)
+
+    def _start(self) -> Work:
+        scheduler, pending = Scheduler(self.configuration, self.bugs), []
+        calls: list[SchedulerCall] = []
+        for kind, path in self.watched.items():
+            begun = yield from opened(path, NEWEST_STATE, 0, api.START)
+            calls += scheduler.replace(kind, [watch_event(each).object for each in begun.first], api.START)
+            pending.append(begun.later)
+        return Done(Scheduling(_simple(scheduler.export(api.START)), tuple(_sent(calls)), tuple(pending)))
+
+
+def _sent(calls: list[SchedulerCall]) -> Iterator[tuple[int, Sent]]:
+    return ((number, Sent.of(request)) for number, request in calls)
+
+
+def _simple(state: SchedulerState) -> SchedulerState:
+    """The state without what makes no difference where no time is measured: how long and how often pods have waited."""
+
+    def simple(queued: QueuedPod) -> QueuedPod:
+        return queued._replace(since=0, rejections=min(queued.rejections, 1), errors=min(queued.errors, 1))
+
+    places = [tuple([simple(each) for each in place]) for place in state.queue]
+    return state._replace(queue=type(state.queue)(*places))

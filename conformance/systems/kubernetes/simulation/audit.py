@@ -1,0 +1,67 @@
+"""The requests to API servers as audit events of Kubernetes (docs/checking-kubernetes.md)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.times import micro_timestamp
+from kubeproof.impl.control_plane.messages import Call
+
+VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch"}
+
+
+def audit_event(number: int, call: Call, response: Response, begun: float, ended: float) -> dict[str, Any]:
+    """The audit event of a request that was answered. Times are those of the server's clock."""
+    request = call.request
+    reference = object_reference(request.path)
+    sent = _sent(request.body)
+    if reference and sent and (version := (sent.get("metadata") or {}).get("resourceVersion")):
+        reference["resourceVersion"] = version
+    return {
+        "kind": "Event",
+        "apiVersion": "audit.k8s.io/v1",
+        "auditID": f"{number:08x}",
+        "stage": "ResponseComplete",
+        "requestURI": request.url,
+        "verb": verb_of(request, has_name="name" in reference),
+        "user": {"username": call.sender},
+        "userAgent": request.headers.get("user-agent", ""),
+        **({"objectRef": reference} if reference else {}),
+        "responseStatus": {"code": response.code},
+        **({} if sent is None else {"requestObject": sent}),
+        **({"responseObject": response.body} if isinstance(response.body, dict) else {}),
+        "requestReceivedTimestamp": micro_timestamp(begun),
+        "stageTimestamp": micro_timestamp(ended),
+    }
+
+
+def _sent(body: bytes) -> dict[str, Any] | None:
+    """The object in the body of a request. Clients outside the simulation may also send protobuf, or anything else."""
+    try:
+        value = msgspec.json.decode(body)
+    except msgspec.DecodeError:
+        return None
+    return value if isinstance(value, dict) else None
+
+
+def verb_of(request: Request, *, has_name: bool) -> str:
+    """The verb as audit logs name it."""
+    if request.method == "GET":
+        return "watch" if request.query.get("watch") else "get" if has_name else "list"
+    return VERBS.get(request.method) or ("delete" if has_name else "deletecollection")
+
+
+def object_reference(path: str) -> dict[str, str]:
+    """The object that a path names: /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE. {} if it names none."""
+    parts = path.strip("/").split("/")
+    if parts[0] not in ("api", "apis") or len(parts) < 3 + (parts[0] == "apis"):
+        return {}
+    group = parts[1] if parts[0] == "apis" else ""
+    version, *rest = parts[2:] if group else parts[1:]
+    found = {"apiGroup": group, "apiVersion": version} if group else {"apiVersion": version}
+    if rest[0] == "namespaces" and len(rest) > 2 and rest[2] not in ("finalize", "status"):
+        found["namespace"], rest = rest[1], rest[2:]
+    return found | dict(zip(("resource", "name", "subresource"), rest, strict=False))

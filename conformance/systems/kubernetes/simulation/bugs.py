@@ -1,0 +1,85 @@
+"""The documented bugs that simulated clusters show. docs/cluster.md has them as a table."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class Found(NamedTuple):
+    """With the bug, the seed violates the property; without it, everything holds.
+
+    Seeds change with all that changes Runs: tests/conformance/systems/kubernetes/simulation/bug_tables.py looks for new ones.
+    """
+
+    bug: str
+    faults: str
+    seed: int
+    property: str
+    masters: int = 3
+    workload: str = ""
+
+
+NODES = 8
+"""The clusters in which they are found have so many nodes."""
+FOUND = (
+    Found("any_progress_counts_as_newest", "partition,pause,slow_disk", 1, "list_consistent"),
+    Found("any_state_after_a_break", "quick_restart,late_server", 7, "replicas_not_exceeded", workload="agents,tuned"),
+    Found("any_state_at_the_start", "restart,late_server", 9, "replicas_not_exceeded", workload="agents,tuned"),
+    Found("assumed_pods_queued", "late_server", 14, "spread_over_nodes", workload="agents"),
+    Found("assumed_pods_expire", "silent_watch", 3, "room_on_nodes", workload="backlog,reservations"),
+    Found("balancers_without_finalizer", "crash", 1, "convergence"),
+    Found("bound_pods_bound_again", "", 1, "bind_once", workload="scripts"),
+    Found("consistent_index_saved_apart", "crash,machine_crash", 2, "silent_nodes_only"),
+    Found("containers_forgotten", "crash", 3, "convergence", workload="agents"),
+    Found("deadline_waits_for_answer", "partition,pause", 7, "one_active_leader", workload="legacy"),
+    Found("deleted_namespace_remembered", "late_server", 1, "convergence"),
+    Found("deletions_of_owners_only", "crash", 5, "convergence"),
+    Found("ended_servers_keep_their_address", "", 1, "convergence", workload="losses"),
+    Found("evicted_pods_forgotten", "node_failure", 1, "pods_end_first"),
+    Found("expiry_by_renew_time", "clock_step", 2, "one_active_leader"),
+    Found("failed_creations_stay_counted", "", 1, "convergence", workload="quotas"),
+    Found("failed_update_forgets_lease", "restart,slow_disk", 2, "stopped_leaders_release", workload="legacy"),
+    Found("fast_path_without_fallback", "quick_restart,slow_disk", 15, "rejected_leaders_look"),
+    Found("first_observation_by_renew_time", "crash,clock_step", 17, "one_active_leader"),
+    Found("forgotten_changes_not_noted", "partition", 1, "convergence", workload="tuned"),
+    Found("generations_restart", "silent_watch", 8, "convergence", workload="agents,reservations"),
+    Found("last_known_state_trusted", "quick_restart,late_events", 10, "convergence", workload="agents"),
+    Found("lost_leader_keeps_renewing", "partition,pause", 1, "one_active_leader"),
+    Found("missed_node_deletions", "quick_restart", 27, "gone_nodes_get_no_pods", workload="losses"),
+    Found("missed_pod_deletions", "quick_restart", 4, "convergence", workload="agents"),
+    Found("new_instances_missing", "node_replacement,cloud", 5, "convergence", workload="joining"),
+    Found("nodes_deleted_by_name", "node_failure,late_events", 7, "node_has_instance", workload="pool"),
+    Found("nominated_after_eviction", "slow_disk", 1, "convergence", workload="agents,priorities"),
+    Found("old_changes_taken_again", "late_server,quick_restart", 1, "no_change_after_delete", workload="agents"),
+    Found("outage_leaves_taint", "outage,clock_rate", 1, "outage_evicts_nobody"),
+    Found("own_lease_duration_used", "partition,pause", 3, "lease_takeover_after_expiry", workload="tuned"),
+    Found("own_writes_awaited_briefly", "late_events", 5, "replicas_not_exceeded"),
+    Found("own_writes_not_awaited", "late_events", 5, "replicas_not_exceeded"),
+    Found("past_readiness_trusted", "late_events", 7, "pods_in_order", workload="databases"),
+    Found("pending_reservations_freed", "quick_restart,slow_disk", 30, "unique_cluster_ip", workload="scripts"),
+    Found("pods_deleted_by_name", "late_server", 7, "pods_end_first"),
+    Found("pods_forgotten_with_node", "node_replacement", 1, "spread_over_nodes"),
+    Found("pods_marked_once", "unfinished_work", 2, "convergence", workload="losses"),
+    Found("progress_only_by_own_changes", "", 1, "convergence"),
+    Found("quota_usage_overwritten", "late_server", 13, "quota_never_exceeded", workload="quotas"),
+    Found("ranges_of_unseen_nodes_free", "restart", 4, "unique_pod_cidr", workload="pool"),
+    Found("released_pods_deleted", "late_events", 6, "released_pods_stay", workload="ownership"),
+    Found("remaining_pods_denied", "", 1, "remaining_objects_shown"),
+    Found("renewals_not_observed", "", 1, "lease_takeover_after_expiry"),
+    Found("separate_caches", "", 9, "spread_over_nodes", workload="agents"),
+    Found("single_member_answers_before_sync", "crash", 15, "revision_unique", masters=1),
+    Found("stopped_instances_missing", "node_failure", 1, "node_has_instance"),
+    Found("synced_after_snapshot", "partition,slow_disk,cloud", 2, "convergence"),
+    Found("uid_of_deletion_ignored", "late_server", 7, "pods_end_first"),
+    Found("unit_rate_lost", "outage", 1, "convergence", workload="losses"),
+    Found("unknown_binding_forgotten", "partition,pause", 1, "spread_over_nodes", workload="agents"),
+    Found("unknown_outcome_taken_as_renewed", "partition,pause,slow_disk", 1, "one_active_leader"),
+    Found("unseen_accounts_missing", "late_events", 2, "owned_objects_stay", workload="ownership"),
+    Found("unseen_namespace_missing", "late_server", 3, "own_writes_seen"),
+    Found("unseen_nodes_without_routes", "late_events", 7, "routes_stay", masters=1, workload="inventory"),
+    Found("unseen_owners_missing", "late_events", 2, "owned_objects_stay", workload="ownership"),
+    Found("unseen_renewals_missing", "late_events", 3, "silent_nodes_only", workload="maintenance"),
+    Found("unseen_taints_stay", "late_events", 3, "evicted_for_a_taint", workload="maintenance"),
+    Found("update_without_resource_version", "", 1, "convergence"),
+    Found("version_never_required", "", 1, "updates_kept", workload="scripts"),
+)

@@ -1,0 +1,94 @@
+"""A simulated cluster with clients outside its world. What they do is recorded with its time, so the Run can be made again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
+from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
+from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.control_plane.bugs import switched_on
+from kubeproof.impl.control_plane.cluster import Cluster, Options
+from kubeproof.impl.control_plane.faults import Faults, Report
+from kubeproof.impl.sim.world import World
+
+ELECTED_MS = 15_000
+"""The time in which a new cluster elects its leaders. Then faults begin."""
+FAULT_EVERY_S = 30.0
+"""The mean time between two faults."""
+CALL, CLOSE, STOP = "call", "close", "stop"
+"""The actions of clients, and the end of the Run."""
+
+
+class Live(Struct, frozen=True):
+    """What a Run with clients depends on besides its plan. These are options of its header, too."""
+
+    begin_s: float
+    """The time of all clocks at the beginning."""
+    without: tuple[str, ...] = ()
+    """Components that run elsewhere, by the names of their leases."""
+
+
+def unseen(_name: str, _where: str, _seconds: int) -> None:
+    """Nobody looks at faults while they happen."""
+
+
+class Call(Struct, omit_defaults=True, kw_only=True):
+    """A request to a master. `body` is as in the Run of a single API server (docs/run-format.md)."""
+
+    master: int
+    method: str
+    path: str
+    headers: dict[str, str]
+    body: Any | UnsetType = UNSET
+
+
+class Close(Struct):
+    """The end of a watch, by the number of its request at the master."""
+
+    master: int
+    number: int
+
+
+class LiveCluster:
+    """Whoever runs it lets time pass in its world."""
+
+    def __init__(self, plan: Plan, live: Live, file: LineSink | None, report: Report = unseen) -> None:
+        """`report` is called for each fault."""
+        self.world = World(plan.seed)
+        self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
+        is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
+        options = Options(plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without)
+        self._cluster = Cluster(self.world, options, self._recording)
+        self._report = report
+        self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
+
+    def ask(self, master: int, request: Request, then: Callable[[Response], object]) -> int:
+        """Send a request to a master, counted from 0. Returns its number there."""
+        body = shown_body(request.body) if request.body else UNSET
+        self._note(CALL, Call(master=master, method=request.method, path=request.url, headers=dict(request.headers), body=body))
+        return self._cluster.ports[master].ask(request, then)
+
+    def close(self, master: int, number: int) -> None:
+        """End the watch that a request has opened."""
+        self._note(CLOSE, Close(master=master, number=number))
+        self._cluster.ports[master].close(number)
+
+    def stop(self) -> None:
+        """End the Run."""
+        self._note(STOP, None)
+
+    def _happened(self, name: str, where: str, seconds: int) -> None:
+        self._recording.fault(name, where, seconds)
+        self._report(name, where, seconds)
+
+    def _note(self, action: str, args: Struct | None) -> None:
+        """Write what clients do, after everything that is due by now."""
+        self.world.run(self.world.now_ms)
+        self._recording.note(action, "client", None if args is None else msgspec.to_builtins(args))

@@ -1,0 +1,65 @@
+"""The parameters of a simulated cluster, as users give them and as the header of a Run has them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.simulation import read_plan, require_between
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.control_plane.bugs import NAMES
+from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
+from kubeproof.impl.control_plane.workloads import WORKLOADS
+from kubeproof.impl.sim.world import SEED_MAX
+
+ALL = "all"
+TOPOLOGIES = "stacked", "external"
+MASTERS_MAX, NODES_MAX = 9, 250
+
+
+class Plan(NamedTuple):
+    """All that a Run depends on."""
+
+    masters: int = 3
+    nodes: int = 10
+    seed: int = 1
+    faults: tuple[str, ...] = ()
+    topology: str = "stacked"
+    bugs: tuple[str, ...] = ()
+    workload: tuple[str, ...] = ()
+
+    def options(self) -> dict[str, Any]:
+        """The options of the header."""
+        return {"simulation": "cluster", **self._asdict()}
+
+
+def plan_of(
+    masters: int = 3,
+    nodes: int = 10,
+    seed: int = 1,
+    faults: Collection[str] = (),
+    topology: str = "stacked",
+    bugs: Collection[str] = (),
+    workload: Collection[str] = (),
+    option: str = "--faults",
+) -> Plan:
+    """Check the parameters. Raises InvalidInput. `option` is the name under which faults are given."""
+    for name, value, least, most in (
+        ("--masters", masters, 1, MASTERS_MAX),
+        ("--nodes", nodes, 1, NODES_MAX),
+        ("--seed", seed, 0, SEED_MAX),
+    ):
+        require_between(name, value, least, most)
+    if topology not in TOPOLOGIES:
+        raise InvalidInput("--topology", None, f"expected {' or '.join(TOPOLOGIES)}, got {topology!r}")
+    names = {*FAULTS} - {*LEFT_OUT} | {*faults} - {ALL} if ALL in faults else faults
+    for where, given, known in ((option, names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
+        if unknown := sorted({*given} - {*known}):
+            raise InvalidInput(where, None, f"unknown: {', '.join(unknown)} (known: {', '.join(known)})")
+    chosen = tuple(name for name in FAULTS if name in names)
+    return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})))
+
+
+def plan_from(options: Mapping[str, Any]) -> Plan:
+    """The plan in the header of a Run. Raises InvalidInput."""
+    return plan_of(**read_plan(Plan, options)._asdict())

@@ -1,0 +1,76 @@
+"""Writes what happens in a simulated cluster as a Run of the system `kubernetes` (docs/checking-kubernetes.md)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
+from kubeproof.conformance.systems.kubernetes.logs.check import judge
+from kubeproof.conformance.systems.kubernetes.logs.sources import source
+from kubeproof.conformance.systems.kubernetes.simulation.audit import audit_event
+from kubeproof.conformance.systems.kubernetes.simulation.streams import Streams
+from kubeproof.conformance.systems.kubernetes.simulation.truth import Change, Truth
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.control_plane.machine import BEGIN_S
+from kubeproof.impl.control_plane.messages import Call
+from kubeproof.impl.control_plane.program import Component
+from kubeproof.impl.sim.world import World
+from kubeproof.impl.store.records import Event as StoreEvent
+
+
+class Recording:
+    """Sees what API servers answer, and what they see of the store (control_plane/api_server.py, Observer)."""
+
+    def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
+        """Without `is_judged` the Run is only written to the file: that of a server may be long."""
+        self.truth, self.requests = Truth(), 0
+        self.judge_change: Callable[[Change], object] = lambda _: None
+        self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
+        self._world, self._begin_s = world, float(options.get("begin_s", BEGIN_S))
+        header = Header(system="kubernetes", source="kubeproof simulate", options=dict(options))
+        self._lines, self._file, self._is_judged = bytearray(), file, is_judged
+        self._writer = RunWriter(self, header)
+
+    def write(self, line: bytearray) -> None:
+        """Keep a line of the Run, to judge it at the end."""
+        if self._is_judged:
+            self._lines += line
+        if self._file:
+            self._file.write(line)
+
+    def judged(self, limits: Limits) -> Judged:
+        """Judge the whole Run, as `kubeproof check` does."""
+        run = source("run", iter([bytes(self._lines)]))
+        assert run is not None
+        return judge([run], limits)
+
+    def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
+        """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""
+        self.requests += 1
+        self.judge_answer(call, response)
+        now = self._begin_s + self._world.now_ms / 1000
+        if not call.request.query.get("watch"):
+            self._write("audit", server, audit_event(self.requests, call, response, now - (ended - begun), now))
+
+    def changed(self, _server: str, events: Sequence[StoreEvent]) -> None:
+        """Keep the state of the store up to date."""
+        for change in self.truth.take(events):
+            self.judge_change(change)
+
+    def watch(self, component: Component) -> None:
+        """Write what the watches of a component show."""
+        component.shown = Streams(component, lambda line: self._write("watch", component.name, line)).take
+
+    def note(self, action: str, actor: str, args: dict[str, Any] | None = None) -> None:
+        """Write something else that has happened, such as a fault."""
+        self._write(action, actor, args)
+
+    def fault(self, name: str, where: str, seconds: int) -> None:
+        """Write a fault when it begins."""
+        self.note("fault", "environment", {"name": name, "where": where, "seconds": seconds})
+
+    def _write(self, action: str, actor: str, args: dict[str, Any] | None) -> None:
+        self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))

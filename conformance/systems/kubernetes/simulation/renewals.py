@@ -1,0 +1,46 @@
+"""How leaders renew and release their Leases."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from msgspec import json
+
+from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
+from kubeproof.conformance.systems.kubernetes.simulation.truth import Truth
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.control_plane.messages import Call
+
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
+CONFLICT = 409
+IN_VAIN = 3
+"""So many rejections in a row cannot come from requests that were under way."""
+
+
+def judge_release(leader: str, is_tried: bool) -> None:
+    """Judge a leader that has to stop: whether it has tried to release its Lease. Raises Broken."""
+    if not is_tried:
+        raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire")
+
+
+class Renewals:
+    """Looks at each answer of an API server."""
+
+    def __init__(self, truth: Truth) -> None:
+        self._truth = truth
+        self._rejected: Counter[str] = Counter()
+        """The renewals of each client that were rejected since it has read its Lease."""
+
+    def take(self, call: Call, response: Response) -> None:
+        """Judge an answer. Raises Broken."""
+        request = call.request
+        if not request.path.startswith(LEASES):
+            return
+        if request.method != "PUT" or response.code != CONFLICT:
+            del self._rejected[call.sender]
+            return
+        self._rejected[call.sender] += 1
+        name, holder = request.path.removeprefix(LEASES), json.decode(request.body)["spec"]["holderIdentity"]
+        holders = [each["spec"]["holderIdentity"] for each in self._truth.all("Lease") if each["metadata"]["name"] == name]
+        if self._rejected[call.sender] == IN_VAIN and holder in holders:
+            raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again")

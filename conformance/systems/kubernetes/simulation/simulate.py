@@ -1,0 +1,174 @@
+"""Random Runs of a whole cluster: users work while faults happen, then all faults end, and it has to come to rest."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from typing import Any
+
+from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.run.simulation import Outcome, simulated
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.simulation import repetition
+from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
+from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
+from kubeproof.conformance.systems.kubernetes.simulation.renewals import judge_release
+from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
+from kubeproof.impl.control_plane.bugs import switched_on
+from kubeproof.impl.control_plane.cluster import SHORT, Cluster, Flags, Options
+from kubeproof.impl.control_plane.faults import COLLECTIONS, Faults
+from kubeproof.impl.control_plane.machine import Machine
+from kubeproof.impl.control_plane.operations import OLD, upgrade
+from kubeproof.impl.control_plane.people import People
+from kubeproof.impl.control_plane.program import Component
+from kubeproof.impl.control_plane.users import Users
+from kubeproof.impl.control_plane.workloads import WORKLOADS
+from kubeproof.impl.sim.world import World
+
+CONVERGENCE = "convergence"
+START_S, FAULTS_S = 5, 60
+"""The time in which the cluster starts, and that in which faults happen."""
+CONVERGED_WITHIN_S = 180
+"""The time after the last fault in which a cluster must come to rest."""
+REST_S = 4
+"""A cluster is at rest when everything has been as specified for so long."""
+STEP_S = 2
+RECORDED = "kube-controller-manager"
+"""The component whose watches are recorded: it sees all objects."""
+FAULT_EVERY_S = 5.0
+"""The mean time between two faults."""
+
+
+def simulate(
+    _system: str,
+    *,
+    masters: int = 3,
+    nodes: int = 10,
+    seed: int = 1,
+    faults: Collection[str] = (),
+    topology: str = "stacked",
+    bug: Collection[str] = (),
+    workload: Collection[str] = (),
+    out: str | None = None,
+    limits: Limits | None = None,
+) -> Result:
+    """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
+    plan = plan_of(masters, nodes, seed, faults, topology, bug, workload)
+    return simulated("cluster", plan._asdict(), partial(run_into, plan), out, limits)
+
+
+def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
+    """A function that writes the Run with these options again. None if the simulator did not write it. Raises InvalidInput."""
+    if options.get("simulation") != "cluster":
+        return None
+    plan = plan_from(options)
+    return repetition.remake(plan, options) if repetition.has_clients(options) else partial(run_into, plan)
+
+
+def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
+    """Run a plan and write its Run."""
+    with without_collector():
+        return _Simulation(plan, limits, file).run()
+
+
+class _Simulation:
+    def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
+        self._limits = limits
+        self._world = World(plan.seed)
+        self._recording = Recording(self._world, plan.options(), file)
+        workloads = {name: WORKLOADS[name] for name in plan.workload}
+        flags = Flags(**{name: value for each in workloads.values() for name, value in each.flags.items()})
+        is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
+        nodes = plan.nodes + sum(each.spare_nodes for each in workloads.values())
+        options = Options(plan.masters, nodes, is_external, bugs, times=SHORT, flags=flags)
+        self._cluster = Cluster(self._world, options, self._recording)
+        if "upgrade" in plan.faults:
+            for machine in self._cluster.masters:
+                upgrade(self._cluster, machine, OLD)
+        for each in self._cluster.components:
+            each.released = partial(judge_release, each.name)
+            if each.lease == RECORDED:
+                self._recording.watch(each)
+        self._safety = Safety(self._cluster, self._recording.truth)
+        self._recording.judge_change = self._safety.take
+        self._recording.judge_answer = self._safety.take_answer
+        late = tuple(dict.fromkeys(name for each in workloads.values() for name in each.late)) or COLLECTIONS
+        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened, late)
+        self._people: dict[str, People] = {"users": Users(self._world.stream("users"), plan.nodes)}
+        for name, workload in workloads.items():
+            workload.happens(self._cluster, self._world.stream(name))
+            for number, start in enumerate(workload.people, 1):
+                self._people[f"{name}-{number}"] = start(self._world.stream(f"{name}-{number}"), plan.nodes)
+
+    def run(self) -> Outcome:
+        """All phases."""
+        try:
+            failure = self._phases()
+            judged = self._recording.judged(self._limits)
+        except Broken as broken:
+            return Outcome(Verdict.VIOLATED, broken.property, str(broken), self._details())
+        except LimitReached as limit:
+            return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
+        for violation in judged.violations:
+            return Outcome(Verdict.VIOLATED, violation.property, violation.reason, self._details())
+        if failure:
+            return Outcome(Verdict.VIOLATED, CONVERGENCE, failure, self._details())
+        return Outcome(Verdict.HOLDS, None, "", self._details())
+
+    def _happened(self, name: str, where: str, seconds: int) -> None:
+        """Note a fault. Servers may not have seen the last changes before a restore."""
+        self._recording.fault(name, where, seconds)
+        if name == "restore":
+            self._read_store()
+
+    def _read_store(self) -> None:
+        """Servers that have all started anew have not seen the changes before."""
+        members = [each.member for each in self._cluster.etcd if each.member]
+        if members:
+            newest = max(members, key=lambda member: member.server.kv.store.revision)
+            self._recording.truth.read(newest.server.kv.store.range(b"\0", b"", 0).kvs)
+
+    def _phases(self) -> str | None:
+        for name, people in self._people.items():
+            self._begin(name, people)
+        self._pass(START_S)
+        self._faults.start()
+        self._pass(FAULTS_S)
+        for people in self._people.values():
+            if people.complaint:
+                raise Broken(*people.complaint)
+            people.is_calm = True
+        self._faults.heal()
+        self._recording.note("heal", "environment")
+        rest = 0
+        for _ in range(0, CONVERGED_WITHIN_S, STEP_S):
+            self._pass(STEP_S)
+            self._read_store()
+            problem = next(problems(self._recording.truth, self._cluster), None)
+            rest = 0 if problem else rest + STEP_S
+            if rest > REST_S:
+                return None
+        return f"{CONVERGED_WITHIN_S} s after the last fault {problem}"
+
+    def _begin(self, name: str, people: People) -> None:
+        """Let people work. They have access to all API servers."""
+        cluster = self._cluster
+        servers = [each.name for each in cluster.servers]
+        Component(name, Machine(self._world, "office"), cluster.connections, servers, lambda *_: people).start()
+
+    def _pass(self, seconds: int) -> None:
+        for _ in range(seconds):
+            self._world.run(self._world.now_ms + 1000)
+            self._limits.check()
+
+    def _details(self) -> dict[str, Any]:
+        return {
+            "requests": self._recording.requests,
+            "revision": self._recording.truth.revision,
+            "simulated_s": self._world.now_ms // 1000,
+            "environment": self._faults.happened,
+        }

@@ -1,0 +1,51 @@
+"""The watches of a component as a watch recording (docs/checking-kubernetes.md)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable
+from typing import Any
+
+from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event
+from kubeproof.impl.client.times import micro_timestamp
+from kubeproof.impl.control_plane.messages import Events
+from kubeproof.impl.control_plane.program import Component
+
+RESOURCES = "pods", "nodes", "services", "leases", "deployments", "replicasets", "endpointslices"
+"""The collections that are recorded, if a component sees all of their objects."""
+SELECTORS = "fieldSelector", "labelSelector"
+
+
+class Streams:
+    """Each line is given to `write`. The initial events of a watch are a list."""
+
+    def __init__(self, component: Component, write: Callable[[dict[str, Any]], object]) -> None:
+        self._component, self._write = component, write
+        self._watches: dict[Hashable, int] = {}
+        """The watches that have begun, by connection, server and number of the request."""
+        self._initial: dict[Hashable, list[Event]] = {}
+
+    def take(self, request: Any, message: Events) -> None:
+        """Take the next events of a watch."""
+        resource = request.path.rpartition("/")[2]
+        if resource not in RESOURCES or any(each in request.query for each in SELECTORS):
+            return
+        component = self._component
+        key = component.connection, message.sender, message.number
+        base = {"stream": f"{message.sender}/{resource}/{component.name}", "t": micro_timestamp(component.machine.wall)}
+        if key not in self._watches and "sendInitialEvents" not in request.query:
+            self._begin(key, base, request.query["resourceVersion"])
+        for event in message.events:
+            if key in self._watches:
+                self._write({"kind": "EVENT", **base, "watch": self._watches[key], "type": event.type, "object": event.object})
+                continue
+            metadata = event.object["metadata"]
+            if event.type == "BOOKMARK" and INITIAL_EVENTS_END.keys() <= metadata.get("annotations", {}).keys():
+                items, version = [each.object for each in self._initial.pop(key, [])], metadata["resourceVersion"]
+                self._write({"kind": "LIST", **base, "param_resourceVersion": "", "resourceVersion": version, "items": items})
+                self._begin(key, base, version)
+            else:
+                self._initial.setdefault(key, []).append(event)
+
+    def _begin(self, key: Hashable, base: dict[str, Any], version: str) -> None:
+        self._watches[key] = len(self._watches) + 1
+        self._write({"kind": "WATCH", **base, "watch": self._watches[key], "resourceVersion": version})

@@ -1,0 +1,70 @@
+"""The components of a control plane besides its API servers, and how each is started."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import partial
+from typing import NamedTuple
+
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Start
+from kubeproof.impl.client.workers import PATIENCE, Patience
+from kubeproof.impl.cloud import USER_AGENT, Cloud, Options, cloud_controllers
+from kubeproof.impl.cloud.resources import Instance, Resources
+from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
+from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
+from kubeproof.impl.controllers import Options as ControllerOptions
+from kubeproof.impl.controllers import controllers
+from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
+from kubeproof.impl.scheduler import SchedulerProcess
+from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
+from kubeproof.impl.scheduler.framework.plugin import Choose
+
+SCHEDULER_PERIOD_S = 1.0
+"""The scheduler looks at its queue so often."""
+
+
+class Master(NamedTuple):
+    """A component of a master. Only the one that holds the Lease of this name works; the others stand by."""
+
+    lease: str
+    start: Start
+    period_s: float | None = None
+    """It works so often, even if nothing changes."""
+
+
+def machines(count: int) -> list[Machine]:
+    """The machines of nodes: node-1, node-2 and so on."""
+    return [Machine(f"node-{number}", number) for number in range(1, count + 1)]
+
+
+def cloud_of(nodes: Iterable[Machine]) -> Cloud:
+    """A cloud whose instances are these machines."""
+    return Cloud(Resources(tuple(sorted(instance(each) for each in nodes))))
+
+
+def instance(node: Machine) -> Instance:
+    """The instance of a machine. A new machine with the same name has the same id, as in Google's cloud."""
+    return Instance(node.name, f"kubeproof://{node.name}", address=node.address)
+
+
+def master(
+    cloud: Cloud,
+    choose: Choose,
+    configuration: Configuration = DEFAULT,
+    bugs: Bugs = AS_RELEASED,
+    options: ControllerOptions = DEFAULT_OPTIONS,
+    patience: Patience = PATIENCE,
+) -> tuple[Master, ...]:
+    """The components of a master. `choose` takes one of several nodes that are equally good for a pod."""
+    in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
+    of_cluster = controllers(options, bugs.controllers)
+    return (
+        Master("kube-controller-manager", partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
+        Master(USER_AGENT, partial(ControllerManager, in_cloud, user_agent=USER_AGENT, bugs=bugs.client, patience=patience)),
+        Master(
+            "kube-scheduler",
+            partial(SchedulerProcess, choose, configuration=configuration, bugs=bugs.scheduler),
+            SCHEDULER_PERIOD_S,
+        ),
+    )

@@ -1,0 +1,142 @@
+"""The client's side of requests and watches. Responses take time, or do not come at all."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from itertools import count
+
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.watch import Event
+from kubeproof.impl.control_plane.api_server import NO_ANSWER
+from kubeproof.impl.control_plane.machine import Process
+from kubeproof.impl.control_plane.messages import Call, Events, Reply
+
+UNKNOWN_CODE = 500
+"""From this code on, a request may have been carried out."""
+TIMEOUT_S = 30.0
+"""The time after which a client gives up a request."""
+BACKOFF_S = 1.0
+"""The time after which a client opens a watch again that has ended with its connection (client-go: 0.8 s at first)."""
+
+
+Shown = Callable[[Request, Events], object]
+
+
+class RemoteWatch:
+    """A watch at a server that is elsewhere (impl/apiserver/watch.py, Watch)."""
+
+    def __init__(self) -> None:
+        self.notify: Callable[[], None] = lambda: None
+        self.has_ended = False
+        self.is_over = False
+        """Whether nothing more will come after the pending events."""
+        self.pending: list[Event] = []
+
+    def take(self, _now: str) -> list[Event]:
+        """The events that have come since the last call."""
+        events, self.pending = self.pending, []
+        self.has_ended = self.is_over
+        return events
+
+
+class Connection:
+    """Sends the requests of a process to one of some API servers. When that does not answer, the next one is tried."""
+
+    def __init__(self, process: Process, servers: Sequence[str], shown: Shown, first: int = 0) -> None:
+        """`shown` is called with the events of watches."""
+        self._process, self._servers, self._shown, self._server = process, servers, shown, first % len(servers)
+        self._numbers = count()
+        self._awaited: dict[int, tuple[Request, Callable[[Response], object]]] = {}
+        self._watches: dict[int, tuple[Request, RemoteWatch]] = {}
+        self._held: dict[int, list[Events]] = {}
+        self.late_until: dict[str, float] = {}
+        """Until when the events of watches wait, by a part of their path: collections are seen independently of each other."""
+        self.last_write: str | None = None
+        """The process ends when it has changed an object of this collection."""
+
+    @property
+    def server(self) -> str:
+        """The name of the server in use."""
+        return self._servers[self._server]
+
+    def send(self, request: Request, then: Callable[[Response], object], timeout_s: float = TIMEOUT_S) -> None:
+        """Send a request. `then` is called with the response, or with NO_ANSWER."""
+        number = next(self._numbers)
+        self._awaited[number] = request, then
+        self._process.send(self.server, Call(self._process.name, number, request, timeout_s))
+        self._process.after(timeout_s, self._give_up, number)
+
+    def open(self, request: Request) -> Response:
+        """Open a watch. It is empty at first."""
+        number, watch = next(self._numbers), RemoteWatch()
+        self._watches[number] = request, watch
+        self._process.send(self.server, Call(self._process.name, number, request, TIMEOUT_S))
+        return Response(200, watch)
+
+    def receive(self, message: Reply | Events) -> None:
+        """Take a message of a server."""
+        if isinstance(message, Events):
+            self._hold(message)
+        elif awaited := self._awaited.pop(message.number, None):
+            if self._is_last(awaited[0]):
+                self._process.crash()
+            else:
+                self._answer(*awaited, message.response)
+        elif message.number in self._watches:  # the watch was rejected
+            self._process.after(BACKOFF_S, self._end, message.number)
+
+    def _is_last(self, request: Request) -> bool:
+        return request.method != "GET" and self.last_write in request.path.split("/")[1:]
+
+    def disconnected(self, server: str) -> None:
+        """Give up what was sent to a server."""
+        if server != self.server:
+            return
+        self._server = (self._server + 1) % len(self._servers)
+        awaited, self._awaited = self._awaited, {}
+        for request, then in awaited.values():
+            self._answer(request, then, NO_ANSWER)
+        for number in self._watches:
+            self._process.after(BACKOFF_S, self._end, number)
+
+    def _hold(self, message: Events) -> None:
+        """Take the events of a watch, when those before them were taken and its collection is not late any more."""
+        request, _ = self._watches.get(message.number, (None, None))
+        wait = self.late_until.get(request.path.rpartition("/")[2], 0.0) - self._process.machine.now if request else 0.0
+        if message.number in self._held:
+            self._held[message.number].append(message)
+        elif wait > 0:
+            self._held[message.number] = [message]
+            self._process.after(wait, self._release, message.number)
+        else:
+            self._take(message)
+
+    def _release(self, number: int) -> None:
+        for message in self._held.pop(number):
+            self._take(message)
+
+    def _take(self, message: Events) -> None:
+        if message.number not in self._watches:
+            return
+        request, watch = self._watches[message.number]
+        self._shown(request, message)
+        watch.pending += message.events
+        watch.is_over = message.has_ended
+        if message.has_ended:
+            del self._watches[message.number]
+        watch.notify()
+
+    def _end(self, number: int) -> None:
+        if number in self._watches:
+            _, watch = self._watches.pop(number)
+            watch.is_over = True
+            watch.notify()
+
+    def _give_up(self, number: int) -> None:
+        if awaited := self._awaited.pop(number, None):
+            self._answer(*awaited, NO_ANSWER)
+
+    def _answer(self, request: Request, then: Callable[[Response], object], response: Response) -> None:
+        if response.code >= UNKNOWN_CODE and request.method == "POST":
+            self._process.connections.unanswered_ms = self._process.machine.world.now_ms
+        then(response)

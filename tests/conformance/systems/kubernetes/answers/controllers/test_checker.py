@@ -1,0 +1,141 @@
+"""`kubeproof check` on recorded work of controllers: what is the same, what is not, and where."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable
+from copy import deepcopy
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import Change, out_of_order
+
+Line = dict[str, Any]
+HEAD = {"format": "kubernetes-answers", "version": 1, "of": "controllers", "scenario": "x", "controller": "replicaset"}
+LABELS = {"app": "web"}
+TEMPLATE = {"metadata": {"labels": LABELS}, "spec": {"containers": [{"name": "main", "image": "app:1"}]}}
+SPEC = {"replicas": 2, "selector": {"matchLabels": LABELS}, "template": TEMPLATE}
+OWNER = {"kind": "ReplicaSet", "name": "web", "uid": "ReplicaSet/web", "controller": True, "blockOwnerDeletion": True}
+
+
+def pod(step: int, number: int, since: int) -> Line:
+    value = {
+        "metadata": {"labels": LABELS, "ownerReferences": [OWNER]},
+        "spec": {"nodeName": "node-1", "images": ["app:1"]},
+        "status": {"phase": "Running", "conditions": {"Ready": "True"}},
+        "since": since,
+    }
+    return {"step": step, "at_rest": f"Pod/demo/web-~{number}", "object": value}
+
+
+def replica_set(step: int) -> Line:
+    counts = dict.fromkeys(("replicas", "fullyLabeledReplicas", "readyReplicas", "availableReplicas"), 2)
+    value = {
+        "metadata": {"generation": 1},
+        "spec": SPEC | {"template": {"labels": LABELS, "images": ["app:1"]}},
+        "status": counts | {"terminatingReplicas": 0, "observedGeneration": 1},
+        "since": 1,
+    }
+    return {"step": step, "at_rest": "ReplicaSet/demo/web", "object": value}
+
+
+def written(step: int, verb: str, name: str, times: int) -> Line:
+    return {"step": step, "by": "replicaset-controller", "write": {"verb": verb, "kind": "Pod", "name": name, "times": times}}
+
+
+LINES: list[Line] = [
+    HEAD | {"kinds": ["Pod", "ReplicaSet"], "steps": 2},
+    {"step": 1, "do": [{"do": "create", "object": {"kind": "ReplicaSet", "metadata": {"name": "web"}, "spec": SPEC}}]},
+    written(1, "create", "web-~", 2),
+    pod(1, 1, since=1),
+    pod(1, 2, since=1),
+    replica_set(1),
+    {"step": 2, "do": [{"do": "delete", "kind": "Pod", "name": "web-~2"}, {"do": "delete", "kind": "Pod", "name": "gone"}]},
+    {"step": 2, "answer": {"code": 404, "reason": "NotFound"}},
+    written(2, "create", "web-~", 1),
+    pod(2, 1, since=1),
+    pod(2, 2, since=2),
+    replica_set(2),
+]
+
+
+def check(folder: Path, lines: list[Line]) -> Result:
+    path = folder / "recording.jsonl"
+    path.write_text("".join(f"{json.dumps(each)}\n" for each in lines))
+    return check_file(str(path), None, Limits())
+
+
+def changed(number: int, change: Callable[[Line], object]) -> list[Line]:
+    """The lines with one of them changed. They are counted from 1."""
+    lines = deepcopy(LINES)
+    change(lines[number - 1])
+    return lines
+
+
+def test_the_same_work_holds(tmp_path: Path) -> None:
+    assert check(tmp_path, LINES).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("lines", "message"),
+    [
+        (
+            changed(6, lambda line: line["object"]["status"].update(readyReplicas=1)),
+            "line 6: step 1: ReplicaSet/demo/web: status.readyReplicas: expected 2, seen 1",
+        ),
+        (changed(11, lambda line: line["object"].update(since=1)), "line 11: step 2: Pod/demo/web-~2: since: expected 2, seen 1"),
+        (LINES[:4] + LINES[5:], "line 2: step 1: Pod/demo/web-~2: expected this object, seen nothing"),
+        (
+            changed(9, lambda line: line["write"].update(times=2)),
+            "line 7: step 2: replicaset-controller: create Pod web-~: expected 1 times, seen 2 times",
+        ),
+        (changed(8, lambda line: line["answer"].update(code=403)), "line 7: step 2: answer: "),
+    ],
+)
+def test_each_difference_is_found(tmp_path: Path, lines: list[Line], message: str) -> None:
+    result = check(tmp_path, lines)
+    assert result.verdict is Verdict.VIOLATED
+    assert message in result.message
+
+
+@pytest.mark.parametrize(
+    ("names", "wrong"), [("abc", None), ("bac", None), ("acb", ("c", "b")), ("abca", ("a", "a")), ("ab", None)]
+)
+def test_order(names: str, wrong: tuple[str, str] | None) -> None:
+    """Changes with the same order come in any; how many there are is counted elsewhere."""
+
+    def change(name: str) -> Change:
+        return Change("statefulset-controller", "create", "Pod", name)
+
+    orders = {1: Counter([change("a"), change("b")]), 2: Counter([change("c")])}
+    assert out_of_order(map(change, names), orders) == (wrong and (change(wrong[0]), change(wrong[1])))
+    assert not out_of_order([Change("replicaset-controller", "create", "Pod", "c")], orders), "it promises no order"
+
+
+def test_what_varies_is_not_judged(tmp_path: Path) -> None:
+    lines = changed(6, lambda line: line["object"]["status"].update(readyReplicas=1))
+    varies = {"step": 1, "varies": ["ReplicaSet/demo/web: status.readyReplicas"]}
+    assert check(tmp_path, [*lines[:6], varies, *lines[6:]]).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("lines", "message"),
+    [
+        (LINES[:6], "expected 2 steps"),
+        (changed(7, lambda line: line.update(step=3)), "step: expected 2, got 3"),
+        (changed(2, lambda line: line["do"][0].update(do="jump")), "do: expected create"),
+        (changed(2, lambda line: line["do"][0]["object"].update(kind="Rocket")), "kind: expected"),
+        (changed(2, lambda line: line["do"][0].pop("object")), "do: expected steps that can be taken"),
+        (changed(1, lambda line: line.update(kinds=["Rocket"])), "kinds: expected"),
+    ],
+)
+def test_other_recordings_are_invalid(tmp_path: Path, lines: list[Line], message: str) -> None:
+    result = check(tmp_path, lines)
+    assert result.verdict is Verdict.INVALID
+    assert message in result.message

@@ -1,0 +1,384 @@
+"""Judges the logs of `cluster_logs` again, slowly: each property is a search through all lines, as its sentence reads."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from datetime import datetime
+from itertools import combinations, groupby, pairwise
+from typing import Any, NamedTuple
+
+from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs
+
+CLOCKS_S = 3
+
+
+def seconds(text: str) -> float:
+    return datetime.fromisoformat(text).timestamp()
+
+
+class Change(NamedTuple):
+    """A version of an object. Those that the audit log has come with a user and times."""
+
+    version: int
+    resource: str
+    name: str
+    uid: str
+    spec: dict[str, Any]
+    status: dict[str, Any]
+    removed: bool
+    user: str = ""
+    sent: int = 0
+    began: float = 0
+    ended: float = 0
+
+    @property
+    def object(self) -> tuple[str, str]:
+        return self.resource, self.name
+
+
+def named(object_: Any) -> tuple[int, str, str]:
+    metadata = object_["metadata"]
+    name = f"{metadata.get('namespace', '')}/{metadata.get('name', '')}"
+    return int(metadata["resourceVersion"]), name, metadata.get("uid", "")
+
+
+def times(line: Any) -> tuple[float, float]:
+    return seconds(line["requestReceivedTimestamp"]), seconds(line["stageTimestamp"])
+
+
+def bound(logs: Logs) -> float:
+    """By how much clocks may differ: more than usual if a write was answered before an earlier one had begun."""
+    shown = [one.began - other.ended for one in writes(logs) for other in writes(logs) if one.version < other.version]
+    return CLOCKS_S + (0 if revision_not_reused(logs) else max([0, *shown]))
+
+
+def requests(logs: Logs, verb: str, resource: str = "") -> list[Any]:
+    return [line for line in logs.audit if line["verb"] == verb and line["objectRef"]["resource"].startswith(resource)]
+
+
+def bindings(logs: Logs) -> list[Any]:
+    return [line for line in requests(logs, "create", "pods") if "subresource" in line["objectRef"]]
+
+
+def writes(logs: Logs) -> list[Change]:
+    """What the audit log has, without bindings."""
+    found = []
+    for line in logs.audit:
+        if line["verb"] in ("get", "list") or "subresource" in line["objectRef"]:
+            continue
+        answer = line["responseObject"]
+        version, name, uid = named(answer)
+        state = answer.get("spec", {}), answer.get("status", {}), line["verb"] == "delete"
+        sent = int(line["objectRef"].get("resourceVersion", 0))
+        user = line["user"]["username"]
+        found.append(Change(version, line["objectRef"]["resource"], name, uid, *state, user, sent, *times(line)))
+    return found
+
+
+def read(logs: Logs) -> list[tuple[tuple[str, str], int, float]]:
+    """The objects that were read: each with its version, and when the read began."""
+    found = []
+    for line in requests(logs, "get"):
+        version, name, _ = named(line["responseObject"])
+        found.append(((line["objectRef"]["resource"], name), version, times(line)[0]))
+    return found
+
+
+def last_write_before(logs: Logs, line: Any) -> int:
+    """The version of the last write that was answered before a request began."""
+    return max([write.version for write in writes(logs) if write.ended <= times(line)[0]], default=0)
+
+
+def stream_of(logs: Logs, stream: str) -> list[tuple[str, Change]]:
+    """The lines of a stream, in its order: WATCH and BOOKMARK have only a version."""
+    found = []
+    for line in logs.watches:
+        if line["stream"] == stream and line["kind"] in ("WATCH", "EVENT"):
+            type_ = line.get("type", "WATCH")
+            object_ = line.get("object", {"metadata": line})
+            state = object_.get("spec", {}), object_.get("status", {}), type_ == "DELETED"
+            version, name, uid = named(object_)
+            found.append((type_, Change(version, stream.split("/")[1], name, uid, *state)))
+    return found
+
+
+def events(logs: Logs, stream: str) -> list[Change]:
+    return [change for type_, change in stream_of(logs, stream) if type_ not in ("WATCH", "BOOKMARK")]
+
+
+def shown(logs: Logs) -> list[Change]:
+    return [change for stream in logs.streams() for change in events(logs, stream)]
+
+
+def changes(logs: Logs) -> list[Change]:
+    """All versions in their order, each as the first line shows it that has it."""
+    by_version: dict[int, Change] = {}
+    for change in [*writes(logs), *shown(logs)]:
+        by_version.setdefault(change.version, change)
+    return [by_version[version] for version in sorted(by_version)]
+
+
+def steps(logs: Logs, resource: str) -> Iterator[tuple[Change, Change]]:
+    """Each change of an object with the one before, unless it was removed in between."""
+    everything = changes(logs)
+    for name in {change.name for change in everything}:
+        of_it = [change for change in everything if change.object == (resource, name)]
+        yield from [(before, after) for before, after in pairwise(of_it) if not before.removed and not after.removed]
+
+
+def last(changes: list[Change], before: int, object_: tuple[str, str]) -> Change | None:
+    """The last state of an object before a version."""
+    of_it = [change for change in changes if change.object == object_ and change.version < before]
+    return max(of_it, key=lambda change: change.version, default=None)
+
+
+def covering(logs: Logs, resource: str, version: int) -> list[str]:
+    """The streams that have gone on behind a version, and so must have shown it."""
+    streams = [stream for stream in logs.streams() if stream.endswith(f"/{resource}")]
+    return [stream for stream in streams if 100 < version <= max(change.version for _, change in stream_of(logs, stream))]
+
+
+# ---- versions and writes
+
+
+def revision_unique(logs: Logs) -> bool:
+    everything = {(change.version, change.object) for change in [*writes(logs), *shown(logs)]}
+    return len({version for version, _ in everything}) < len(everything)
+
+
+def revision_not_reused(logs: Logs) -> bool:
+    return any(
+        one.version == other.version
+        and one.object != other.object
+        and max(one.began - other.ended, other.began - one.ended) > CLOCKS_S
+        for one, other in combinations(writes(logs), 2)
+    )
+
+
+def cas_no_lost_update(logs: Logs) -> bool:
+    everything = [*writes(logs), *shown(logs)]
+    for write in writes(logs):
+        before = last(everything, write.version, write.object)
+        if write.sent and before and not before.removed and write.sent < before.version:
+            return True
+    return False
+
+
+def delete_hits_uid(logs: Logs) -> bool:
+    deletions = requests(logs, "delete")
+    return any(line["requestObject"]["preconditions"]["uid"] != named(line["responseObject"])[2] for line in deletions)
+
+
+def list_consistent(logs: Logs) -> bool:
+    differ = bound(logs)
+    lists = [(int(line["responseObject"]["metadata"]["resourceVersion"]), times(line)[0]) for line in requests(logs, "list")]
+    return any(version < write.version and began > write.ended + differ for version, began in lists for write in writes(logs))
+
+
+def acknowledged_write_is_kept(logs: Logs) -> bool:
+    """A later read shows an older state, or watches go on without the write and nothing else shows it."""
+    seen, differ = {(change.object, change.version) for change in shown(logs)}, bound(logs)
+    for write in writes(logs):
+        reads = [(version, began) for object_, version, began in read(logs) if object_ == write.object]
+        if any(version < write.version and began > write.ended + differ for version, began in reads):
+            return True
+        is_known = any(other.object == write.object and other.version > write.version <= other.sent for other in writes(logs))
+        is_seen = is_known or (write.object, write.version) in seen or write.version in [version for version, _ in reads]
+        if covering(logs, write.resource, write.version) and not is_seen:
+            return True
+    return False
+
+
+# ---- watches
+
+
+def in_streams(judge: Callable[[list[tuple[str, Change]], Change], bool]) -> Callable[[Logs], bool]:
+    """Whether any event of any stream is wrong, given the lines before."""
+
+    def violated(logs: Logs) -> bool:
+        streams = [stream_of(logs, stream) for stream in logs.streams()]
+        return any(
+            judge(_of_same_watch(stream[:at]), change)
+            for stream in streams
+            for at, (type_, change) in enumerate(stream)
+            if type_ not in ("WATCH", "BOOKMARK")
+        )
+
+    return violated
+
+
+def _of_same_watch(lines: list[tuple[str, Change]]) -> list[tuple[str, Change]]:
+    """Without those before a watch that has begun at an older version: it shows later changes again."""
+    begins = [at for at, (type_, change) in enumerate(lines) if type_ == "WATCH" and change.version < _latest(lines[:at])]
+    return lines[begins[-1] :] if begins else lines
+
+
+def _latest(lines: list[tuple[str, Change]]) -> int:
+    return max([change.version for _, change in lines], default=0)
+
+
+def versions(before: list[tuple[str, Change]], *types: str) -> list[int]:
+    return [change.version for type_, change in before if type_ in types]
+
+
+CHANGED = "ADDED", "MODIFIED", "DELETED"
+
+
+def _repeats(before: list[tuple[str, Change]], change: Change) -> bool:
+    same = [earlier for type_, earlier in before if type_ in CHANGED and earlier.uid == change.uid]
+    return bool(same) and same[-1].version == change.version
+
+
+def _is_new(judge: Callable[[list[tuple[str, Change]], Change], bool]) -> Callable[[Logs], bool]:
+    return in_streams(lambda before, change: not _repeats(before, change) and judge(before, change))
+
+
+def _is_removed(before: list[tuple[str, Change]], change: Change) -> bool:
+    return any(type_ == "DELETED" and earlier.uid == change.uid for type_, earlier in before)
+
+
+def watch_reliable(logs: Logs) -> bool:
+    """A stream has gone on, but has left out a change that another line shows."""
+    kept = {(change.object, change.version) for change in shown(logs)}
+    kept |= {(object_, version) for object_, version, _ in read(logs)}
+    kept |= {(write.object, write.sent) for write in writes(logs)}
+    known = {(change.object, change.version) for change in [*writes(logs), *shown(logs)]}
+    return any(
+        (object_, version) not in [(change.object, change.version) for change in events(logs, stream)]
+        for object_, version in kept & known
+        for stream in covering(logs, object_[0], version)
+    )
+
+
+# ---- what is written
+
+
+def bind_once(logs: Logs) -> bool:
+    twice = any(
+        one["objectRef"]["uid"] == other["objectRef"]["uid"] and times(one) != times(other)
+        for one, other in combinations(bindings(logs), 2)
+    )
+    nodes = [(before.spec.get("nodeName"), after.spec.get("nodeName")) for before, after in steps(logs, "pods")]
+    return twice or any(before and after and before != after for before, after in nodes)
+
+
+def bind_to_existing_node(logs: Logs) -> bool:
+    """Whether a node has ever existed is known only where a watch shows all nodes."""
+    everything = changes(logs)
+    for line in bindings(logs):
+        found = last(everything, 1 + last_write_before(logs, line), ("nodes", f"/{line['requestObject']['target']['name']}"))
+        if found and found.removed:
+            return True
+    for before, after in steps(logs, "pods"):
+        node = after.spec.get("nodeName")
+        if node and not before.spec.get("nodeName"):
+            found = last(everything, after.version, ("nodes", f"/{node}"))
+            if found.removed if found else covering(logs, "nodes", after.version):
+                return True
+    return False
+
+
+def quota_never_exceeded(logs: Logs) -> bool:
+    for before, after in steps(logs, "resourcequotas"):
+        used, was, limit = (
+            int(each[key]["pods"]) for each, key in ((after.status, "used"), (before.status, "used"), (after.status, "hard"))
+        )
+        if used > max(was, limit) and before.status["hard"] == after.status["hard"]:
+            return True
+    return False
+
+
+def unique_cluster_ip(logs: Logs) -> bool:
+    services: dict[str, str] = {}
+    for change in [change for change in changes(logs) if change.resource == "services"]:
+        if change.removed:
+            services.pop(change.name, None)
+        elif change.spec["clusterIP"] in [address for name, address in services.items() if name != change.name]:
+            return True
+        else:
+            services[change.name] = change.spec["clusterIP"]
+    return False
+
+
+# ---- Leases
+
+
+def elections(logs: Logs) -> list[tuple[Change, Change]]:
+    return [(before, after) for before, after in steps(logs, "leases") if "leaseTransitions" in before.spec]
+
+
+def release_only_own(logs: Logs) -> bool:
+    """A holder is known by the last renewal that the audit log has."""
+    for before, after in elections(logs):
+        renewals = [write for write in writes(logs) if write.object == after.object and write.version < after.version]
+        users = [write.user for write in renewals if write.spec["holderIdentity"] == before.spec["holderIdentity"] != ""]
+        if after.user and not after.spec["holderIdentity"] and users and users[-1] != after.user:
+            return True
+    return False
+
+
+def lease_takeover_after_expiry(logs: Logs) -> bool:
+    differ = bound(logs)
+    for before, after in elections(logs):
+        old, new = before.spec, after.spec
+        passed = seconds(new["renewTime"]) - seconds(old["renewTime"])
+        if "" != old["holderIdentity"] != new["holderIdentity"] != "" and passed + differ < old["leaseDurationSeconds"]:
+            return True
+    return False
+
+
+def one_active_leader(logs: Logs) -> bool:
+    """A user that has begun a tenure writes something while the Lease is held in a tenure that another one has begun."""
+    everything = sorted(writes(logs), key=lambda write: write.version)
+    leases = [write for write in everything if "leaseTransitions" in write.spec]
+    actions = [(write.version, write.user, write.object) for write in everything]
+    actions += [(last_write_before(logs, line) + 0.5, line["user"]["username"], ("", "")) for line in bindings(logs)]
+    for version, user, object_ in actions:
+        for name in {lease.name for lease in leases} - {object_[1]}:
+            earlier = [lease for lease in leases if lease.name == name and lease.version < version]
+            held = [lease for lease in earlier if lease.spec["holderIdentity"]]
+            tenures = [next(tenure).user for _, tenure in groupby(held, key=lambda lease: lease.spec["holderIdentity"])]
+            if held and earlier[-1] is held[-1] and user in tenures[:-1] and user != tenures[-1]:
+                return True
+    return False
+
+
+def no_evict_healthy(logs: Logs) -> bool:
+    """A node is alive if its last renewal but one is fresh: the last one may not have been seen yet."""
+    everything, differ = changes(logs), bound(logs)
+    for node in [change for change in everything if change.resource == "nodes" and change.spec.get("taints")]:
+        before = last(everything, node.version, node.object)
+        renewals = [
+            change.spec
+            for change in everything
+            if change.object == ("leases", f"kube-node-lease{node.name}") and change.version < node.version
+        ]
+        if (before is None or before.removed or not before.spec.get("taints")) and len(renewals) > 1:
+            silent = seconds(node.spec["taints"][0]["timeAdded"]) - seconds(renewals[-2]["renewTime"])
+            if silent + differ < renewals[-2]["leaseDurationSeconds"]:
+                return True
+    return False
+
+
+ORACLES: dict[str, Callable[[Logs], bool]] = {
+    "no_change_after_delete": _is_new(_is_removed),
+    "revision_not_reused": revision_not_reused,
+    "revision_unique": revision_unique,
+    "cas_no_lost_update": cas_no_lost_update,
+    "watch_unique": in_streams(_repeats),
+    "watch_bookmark": _is_new(lambda before, change: change.version <= max(versions(before, "BOOKMARK"), default=0)),
+    "watch_resumable": _is_new(lambda before, change: change.version <= versions(before, "WATCH")[-1]),
+    "watch_ordered": _is_new(lambda before, change: change.version < max(versions(before, *CHANGED), default=0)),
+    "delete_hits_uid": delete_hits_uid,
+    "bind_once": bind_once,
+    "bind_to_existing_node": bind_to_existing_node,
+    "quota_never_exceeded": quota_never_exceeded,
+    "unique_cluster_ip": unique_cluster_ip,
+    "release_only_own": release_only_own,
+    "lease_takeover_after_expiry": lease_takeover_after_expiry,
+    "one_active_leader": one_active_leader,
+    "no_evict_healthy": no_evict_healthy,
+    "list_consistent": list_consistent,
+    "watch_reliable": watch_reliable,
+    "acknowledged_write_is_kept": acknowledged_write_is_kept,
+}

@@ -1,0 +1,193 @@
+"""Any run of a small control plane, with damaged logs: the checker and the searches of `naive` find the same violations."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from random import Random
+from typing import Any
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.check import judge
+from kubeproof.conformance.systems.kubernetes.logs.sources import source
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, time
+from tests.conformance.systems.kubernetes.logs.naive import ORACLES
+
+USERS = "scheduler-1", "scheduler-2", "scheduler-3"
+NODES = "node-1", "node-2"
+PODS = "team/a", "team/b"
+
+# ---- what happens: users write anything, and the API server accepts it
+
+
+def pod(logs: Logs, source: Random) -> None:
+    name = source.choice(PODS)
+    logs.write("admin", "pods", name, spec=logs.objects.get(("pods", name), {}).get("spec", {}))
+
+
+def bind(logs: Logs, source: Random) -> None:
+    name = source.choice(PODS)
+    if ("pods", name) in logs.objects:
+        logs.bind(source.choice(USERS), name, source.choice([*NODES, "node-3"]))
+
+
+def delete(logs: Logs, source: Random) -> None:
+    deletable = [object_ for object_ in sorted(logs.objects) if object_[0] in ("pods", "nodes", "services")]
+    if deletable:
+        logs.delete("admin", *source.choice(deletable))
+
+
+def service(logs: Logs, source: Random) -> None:
+    logs.write("admin", "services", source.choice(["team/web", "team/db"]), spec={"clusterIP": f"10.0.0.{source.randrange(3)}"})
+
+
+def quota(logs: Logs, source: Random) -> None:
+    status = {"hard": {"pods": str(source.choice([2, 2, 3]))}, "used": {"pods": str(source.randrange(4))}}
+    logs.write("apiserver", "resourcequotas", "team/q", status=status)
+
+
+def lease(logs: Logs, source: Random) -> None:
+    user = source.choice(USERS)
+    logs.lease(user, LEASE, source.choice([user, user, ""]), source.choice([15, 60]))
+
+
+def node(logs: Logs, source: Random) -> None:
+    logs.write("kubelet", "nodes", f"/{source.choice(NODES)}", spec={})
+
+
+def heartbeat(logs: Logs, source: Random) -> None:
+    name = source.choice(NODES)
+    logs.lease("kubelet", f"kube-node-lease/{name}", name, 40)
+
+
+def taint(logs: Logs, source: Random) -> None:
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now + STEP_S)}
+    logs.write("controllers", "nodes", f"/{source.choice(NODES)}", spec={"taints": [taint]})
+
+
+def read(logs: Logs, source: Random) -> None:
+    if logs.objects:
+        logs.read("admin", *source.choice(sorted(logs.objects)))
+
+
+def list_(logs: Logs, _: Random) -> None:
+    logs.read("admin", "pods")
+
+
+def bookmarks(logs: Logs, _: Random) -> None:
+    logs.bookmarks()
+
+
+def reconnect(logs: Logs, source: Random) -> None:
+    logs.reconnect(source.choice(["a1", "a2"]))
+
+
+ACTIONS = pod, bind, delete, service, quota, lease, node, heartbeat, taint, read, list_, bookmarks, reconnect
+
+# ---- what damages the logs
+
+
+def events(logs: Logs) -> list[int]:
+    return [at for at, line in enumerate(logs.watches) if line["kind"] == "EVENT"]
+
+
+def drop_event(logs: Logs, source: Random) -> None:
+    del logs.watches[source.choice(events(logs))]
+
+
+def repeat_event(logs: Logs, source: Random) -> None:
+    line = logs.watches[source.choice(events(logs))]
+    logs.watches.insert(source.choice(events(logs)), line)
+
+
+def move_event(logs: Logs, source: Random) -> None:
+    line = logs.watches.pop(source.choice(events(logs)))
+    logs.watches.insert(source.choice(events(logs) or [0]), line)
+
+
+def change_request(logs: Logs, source: Random) -> None:
+    """Another user, precondition or version."""
+    line = source.choice(logs.audit)
+    line["user"]["username"] = source.choice(USERS)
+    if "preconditions" in line["requestObject"]:
+        line["requestObject"]["preconditions"]["uid"] = "another"
+    if sent := line["objectRef"].get("resourceVersion"):
+        line["objectRef"]["resourceVersion"] = str(int(sent) - source.randrange(3))
+
+
+def read_old_version(logs: Logs, source: Random) -> None:
+    """A read or a list is answered with an older version."""
+    answers = [line["responseObject"] for line in logs.audit if line["verb"] in ("get", "list")]
+    if answers:
+        metadata = source.choice(answers)["metadata"]
+        metadata["resourceVersion"] = str(int(metadata["resourceVersion"]) - source.randrange(3))
+
+
+def reuse_version(logs: Logs, source: Random) -> None:
+    """A new object gets the version of another write, at the same time or after a restore."""
+    writes = [line for line in logs.audit if line["verb"] in ("create", "update") and "metadata" in line["responseObject"]]
+    write = source.choice(writes)
+    logs.revision = int(write["responseObject"]["metadata"]["resourceVersion"]) - 1
+    logs.write("admin", "services", f"team/new-{len(logs.audit)}", spec={"clusterIP": f"10.0.1.{len(logs.audit)}"})
+    if source.random() < 0.5:
+        logs.audit[-1] |= {name: write[name] for name in ("requestReceivedTimestamp", "stageTimestamp")}
+
+
+DAMAGE = drop_event, repeat_event, move_event, change_request, read_old_version, reuse_version
+
+
+def judged(logs: Logs) -> dict[str, Any]:
+    files = {"audit.log": logs.audit, "watches.ndjson": logs.watches}
+    texts = [(name, b"".join(json.dumps(line).encode() + b"\n" for line in lines)) for name, lines in files.items()]
+    found = [source(name, iter([text])) for name, text in texts if text]
+    return dict(judge([each for each in found if each], Limits()).properties)
+
+
+Steps = list[Callable[[Logs, Random], None]]
+
+
+def violated(actions: Steps, damage: Steps, source: Random) -> tuple[set[str], set[str]]:
+    """The properties that are violated in a run, as the checker finds and as the searches do."""
+    logs = Logs()
+    for step in (node, lease, *actions):
+        step(logs, source)
+    for step in damage:
+        if events(logs):
+            step(logs, source)
+    verdicts = judged(logs)
+    expected = {name for name, oracle in ORACLES.items() if oracle(logs)}
+    if "revision_not_reused" in expected:  # then most properties are not judged
+        expected &= verdicts.keys()
+    if "acknowledged_write_is_kept" in expected:  # an update of what a restore has left is no lost update
+        expected -= {"cas_no_lost_update"}
+        verdicts.pop("cas_no_lost_update", None)
+    return {name for name, verdict in verdicts.items() if verdict is Verdict.VIOLATED}, expected
+
+
+@settings(max_examples=100, derandomize=True, deadline=None)
+@given(
+    st.lists(st.sampled_from(ACTIONS), min_size=5, max_size=30),
+    st.lists(st.sampled_from(DAMAGE), max_size=2),
+    st.randoms(use_true_random=False),
+)
+def test_same_properties_violated(actions: Steps, damage: Steps, source: Random) -> None:
+    found, expected = violated(actions, damage, source)
+    assert found == expected
+
+
+@pytest.mark.slow
+def test_same_properties_violated_in_many_runs() -> None:
+    """Each property is violated in some of them."""
+    seen = set()
+    for seed in range(2000):
+        source = Random(seed)
+        actions, damage = source.choices(ACTIONS, k=source.randint(5, 30)), source.choices(DAMAGE, k=source.randrange(3))
+        found, expected = violated(actions, damage, source)
+        assert found == expected, seed
+        seen |= found
+    assert seen == ORACLES.keys()

@@ -1,0 +1,271 @@
+"""Each property finds its planted bug in the logs of a small control plane, and nothing in them as they are."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.cli.output import lines_for_people
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.models import catalogue
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, story, time
+
+
+def judged(folder: Path, logs: Logs) -> Result:
+    return check_file(str(logs.save(folder)), None, Limits())
+
+
+def answers(logs: Logs, verb: str, resource: str, name: str = "") -> list[Any]:
+    found = [line for line in logs.audit if line["verb"] == verb and line["objectRef"]["resource"] == resource]
+    return [line for line in found if f"{line['objectRef']['namespace']}/{line['objectRef']['name']}" == name or not name]
+
+
+def events(logs: Logs, stream: str, type_: str = "") -> list[Any]:
+    found = [line for line in logs.watches if line["kind"] == "EVENT" and line["stream"] == stream]
+    return [line for line in found if line["type"] == type_ or (not type_ and line["type"] != "BOOKMARK")]
+
+
+def later(logs: Logs, line: Any, of: Any) -> None:
+    """Insert a line behind another one."""
+    logs.watches.insert(logs.watches.index(of) + 1, line)
+
+
+# ---- the bugs
+
+
+def no_change_after_delete(logs: Logs) -> None:
+    deleted = events(logs, "a1/pods", "DELETED")[0]
+    last = events(logs, "a1/pods")[-1]
+    changed = copy.deepcopy(deleted) | {"type": "MODIFIED"}
+    changed["object"]["metadata"]["resourceVersion"] = str(int(last["object"]["metadata"]["resourceVersion"]) + 1)
+    later(logs, changed, last)
+
+
+def revision_not_reused(logs: Logs) -> None:
+    logs.revision = 105
+    logs.write("admin", "services", "team/new", spec={})
+
+
+def revision_unique(logs: Logs) -> None:
+    first, second = answers(logs, "create", "services")
+    second["responseObject"]["metadata"]["resourceVersion"] = first["responseObject"]["metadata"]["resourceVersion"]
+    second["requestReceivedTimestamp"] = second["stageTimestamp"] = first["stageTimestamp"]
+
+
+def cas_no_lost_update(logs: Logs) -> None:
+    renewal = answers(logs, "update", "leases", LEASE)[1]
+    renewal["objectRef"]["resourceVersion"] = answers(logs, "update", "leases", LEASE)[0]["objectRef"]["resourceVersion"]
+
+
+def watch_unique(logs: Logs) -> None:
+    event = events(logs, "a1/pods")[1]
+    later(logs, event, event)
+
+
+def watch_bookmark(logs: Logs) -> None:
+    bookmark = events(logs, "a2/nodes", "BOOKMARK")[0]
+    logs.watches.remove(bookmark)
+    later(logs, bookmark, events(logs, "a2/nodes")[0])
+
+
+def watch_resumable(logs: Logs) -> None:
+    event = events(logs, "a1/nodes")[0]
+    version = event["object"]["metadata"]["resourceVersion"]
+    line = {"kind": "WATCH", "stream": "a1/nodes", "t": time(0), "watch": 2, "resourceVersion": version}
+    logs.watches.insert(logs.watches.index(event), line)
+
+
+def watch_ordered(logs: Logs) -> None:
+    event = events(logs, "a1/nodes")[0]
+    logs.watches.remove(event)
+    later(logs, event, events(logs, "a1/nodes")[0])
+
+
+def watch_reliable(logs: Logs) -> None:
+    logs.watches.remove(events(logs, "a2/pods")[2])
+
+
+def delete_hits_uid(logs: Logs) -> None:
+    answers(logs, "delete", "pods")[0]["requestObject"]["preconditions"]["uid"] = "of-another"
+
+
+def bind_once(logs: Logs) -> None:
+    binding = next(line for line in answers(logs, "create", "pods", "team/b") if "subresource" in line["objectRef"])
+    again = copy.deepcopy(binding) | {"stageTimestamp": binding["stageTimestamp"].replace("00Z", "01Z")}
+    logs.audit.insert(logs.audit.index(binding) + 1, again)
+
+
+def bind_to_existing_node(logs: Logs) -> None:
+    for line in logs.audit:
+        if line["requestObject"].get("target") == {"name": "node-2"}:
+            line["requestObject"]["target"]["name"] = "node-7"
+    for line in events(logs, "a1/pods") + events(logs, "a2/pods"):
+        if line["object"].get("spec") == {"nodeName": "node-2"}:
+            line["object"]["spec"] = {"nodeName": "node-7"}
+
+
+def quota_never_exceeded(logs: Logs) -> None:
+    logs.write("apiserver", "resourcequotas", "team/q", status={"hard": {"pods": "2"}, "used": {"pods": "3"}})
+
+
+def unique_cluster_ip(logs: Logs) -> None:
+    logs.write("admin", "services", "team/new", spec={"clusterIP": "10.0.0.2"})
+    logs.bookmarks()
+
+
+def release_only_own(logs: Logs) -> None:
+    logs.lease("scheduler-1", LEASE, "")
+
+
+def lease_takeover_after_expiry(logs: Logs) -> None:
+    logs.lease("scheduler-1", LEASE, "one", 60)
+    logs.lease("scheduler-2", LEASE, "two")
+
+
+def one_active_leader(logs: Logs) -> None:
+    logs.write("admin", "pods", "team/d", spec={})
+    logs.bind("scheduler-2", "team/d", "node-1")
+    logs.read("admin", "pods")
+
+
+def no_evict_healthy(logs: Logs) -> None:
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
+    logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]})
+
+
+def list_consistent(logs: Logs) -> None:
+    answers(logs, "list", "services")[0]["responseObject"]["metadata"]["resourceVersion"] = "110"
+
+
+def acknowledged_write_is_kept(logs: Logs) -> None:
+    logs.read("admin", "leases", LEASE)
+    logs.audit[-1]["responseObject"] = answers(logs, "create", "leases", LEASE)[0]["responseObject"]
+
+
+BUGS: dict[str, Callable[[Logs], None]] = {
+    bug.__name__: bug
+    for bug in (
+        no_change_after_delete,
+        revision_not_reused,
+        revision_unique,
+        cas_no_lost_update,
+        watch_unique,
+        watch_bookmark,
+        watch_resumable,
+        watch_ordered,
+        delete_hits_uid,
+        bind_once,
+        bind_to_existing_node,
+        quota_never_exceeded,
+        unique_cluster_ip,
+        release_only_own,
+        lease_takeover_after_expiry,
+        one_active_leader,
+        no_evict_healthy,
+        list_consistent,
+        watch_reliable,
+        acknowledged_write_is_kept,
+    )
+}
+
+
+def test_every_property_has_a_planted_bug() -> None:
+    assert list(BUGS) == [each.id for each in PROPERTIES]
+
+
+def test_guards_are_those_of_specifications() -> None:
+    for spec, action, guard in [each.guard for each in PROPERTIES]:
+        catalogue.load(spec).guard(f"{action}.{guard}")  # raises LanguageError if there is none
+
+
+def test_nothing_is_wrong_without_a_bug(tmp_path: Path) -> None:
+    result = judged(tmp_path, story())
+    assert result.verdict is Verdict.HOLDS, result.message
+    assert set(result.details["properties"].values()) == {"holds"}
+    assert len(result.details["properties"]) >= len(PROPERTIES) - 1  # nothing is evicted
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_planted_bug(tmp_path: Path, name: str) -> None:
+    logs = story()
+    BUGS[name](logs)
+    result = judged(tmp_path, logs)
+    assert result.property == name, result.message
+    assert all(item["line"] for item in result.details["evidence"])
+    guards = {each.id: each.guard for each in PROPERTIES}
+    assert all(tuple(each["guard"].values()) == guards[each["property"]] for each in result.details["violations"])
+    spec, action, guard = guards[name]
+    assert result.details["guard"] == {"spec": spec, "action": action, "guard": guard}
+    assert lines_for_people(result)[2] == f"          rejected by {spec}.{action}: guard {guard} fails"
+
+
+def test_an_address_is_given_to_another_service(tmp_path: Path) -> None:
+    logs = story()
+    logs.delete("admin", "services", "team/db")
+    logs.write("admin", "services", "team/new", spec={"clusterIP": "10.0.0.2"})
+    assert judged(tmp_path, logs).verdict is Verdict.HOLDS
+    logs.write("admin", "services", "team/more", spec={"clusterIP": "10.0.0.2"})
+    logs.delete("admin", "services", "team/more")
+    logs.delete("admin", "services", "team/new")
+    assert judged(tmp_path, logs).property == "unique_cluster_ip"
+
+
+@pytest.mark.parametrize("leads_again", [True, False])
+def test_a_patch_without_a_change_has_an_old_version(tmp_path: Path, leads_again: bool) -> None:
+    logs = story()
+    logs.write("scheduler-3", "services", "team/web", spec={"clusterIP": "10.0.0.1"})
+    if leads_again:
+        logs.lease("scheduler-3", LEASE, "")
+        logs.lease("scheduler-2", LEASE, "two again")
+    logs.touch("scheduler-2", "services", "team/web")
+    assert judged(tmp_path, logs).property == (None if leads_again else "one_active_leader")
+
+
+@pytest.mark.parametrize(("pauses", "verdict"), [(4, Verdict.HOLDS), (0, Verdict.VIOLATED)])
+@pytest.mark.parametrize("lost", ["renewal", "takeover"])
+def test_the_clock_of_a_leader_is_ahead(tmp_path: Path, lost: str, pauses: int, verdict: Verdict) -> None:
+    """One of two writes is in no audit log, so that only the writes around it show how long the Lease was held."""
+    logs = story()
+    logs.lease("scheduler-3", LEASE, "three", 45)
+    logs.objects["leases", LEASE]["spec"]["renewTime"] = time(logs.now + 60)
+    if lost == "renewal":
+        logs.audit.pop()
+    for _ in range(pauses):
+        logs.write("admin", "services", "team/web", spec={"clusterIP": "10.0.0.1"})
+    logs.lease("scheduler-4", LEASE, "four")
+    if lost == "takeover":
+        logs.audit.pop()
+    logs.write("admin", "services", "team/web", spec={"clusterIP": "10.0.0.1"})
+    result = judged(tmp_path, logs)
+    assert (result.verdict, result.property) == (verdict, None if verdict is Verdict.HOLDS else "lease_takeover_after_expiry")
+
+
+def test_the_page_lists_every_property() -> None:
+    page = (Path(__file__).parents[5] / "docs/checking-kubernetes.md").read_text()
+    table = page.partition("<!-- table: properties -->")[2].partition("<!-- end -->")[0]
+    assert table.splitlines()[3:] == [f"| `{each.id}` | {each.sentence} |" for each in PROPERTIES]
+
+
+@pytest.mark.parametrize(("silent_s", "verdict"), [(100, Verdict.HOLDS), (0, Verdict.VIOLATED)])
+def test_a_node_is_back_before_it_gets_the_taint(tmp_path: Path, silent_s: int, verdict: Verdict) -> None:
+    """It was given up while it was silent, or while it renewed its Lease."""
+    logs = story()
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    logs.now += silent_s
+    unknown = {"type": "Ready", "status": "Unknown", "lastTransitionTime": time(logs.now + 10)}
+    logs.write("controllers", "nodes", "/node-2", spec={}, status={"conditions": [unknown]})
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
+    logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]}, status={"conditions": [unknown]})
+    assert judged(tmp_path, logs).verdict is verdict

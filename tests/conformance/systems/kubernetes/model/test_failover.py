@@ -1,0 +1,56 @@
+"""Failover: the search agrees with a plain one over whole states, and sees what a pause permits."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.model.api import Stored
+from kubeproof.conformance.systems.kubernetes.model.failover import model
+from tests.conformance.explore.random_systems import naive
+
+
+def explored(**settings: object) -> Exploration:
+    exploration = Exploration(model(**settings), Limits())  # type: ignore[arg-type]
+    exploration.run()
+    return exploration
+
+
+def objects(exploration: Exploration) -> set[object]:
+    """All states of the stored objects."""
+    return {step.state for _, _, _, step in exploration.taken_steps() if isinstance(step.state, Stored)}
+
+
+@pytest.mark.slow
+def test_a_plain_search_visits_the_same_states() -> None:
+    found = explored(masters=2, nodes=1, symmetry=False).statistics
+    plain = naive(model(masters=2, nodes=1, symmetry=False))
+    assert (found.levels, found.generated, found.ends) == (plain.levels, plain.generated, plain.ends)
+    assert explored(masters=2, nodes=1).statistics.depth == found.depth
+
+
+BUG = "own_writes_not_awaited"
+SMALL = (
+    ({"fault": "crash", "nodes": 1, "bugs": [BUG]}, {"more_pods"}),
+    ({"fault": "partition", "nodes": 1, "lag": 1}, set()),
+)
+LARGER = (
+    ({"fault": "pause"}, {"two_leaders", "more_pods"}),
+    ({"fault": "crash", "replicas": 2}, set()),
+    ({"fault": "crash", "deletions": 1}, set()),
+    ({"fault": "crash", "scalings": 1}, set()),
+)
+
+
+@pytest.mark.parametrize(("settings", "expected"), [*SMALL, *[pytest.param(*each, marks=pytest.mark.slow) for each in LARGER]])
+def test_the_moment_at_which_changes_are_seen_makes_no_difference(settings: dict[str, object], expected: set[str]) -> None:
+    found, every = explored(masters=2, **settings), explored(masters=2, **settings, every_order=True)
+    assert found.witnessed.keys() == every.witnessed.keys() == expected
+    assert objects(found) == objects(every)
+    assert found.statistics.distinct < every.statistics.distinct
+
+
+def test_after_a_pause_two_lead() -> None:
+    assert explored(masters=2, lag=1, fault="pause").witnessed == {"two_leaders": 3}
+    assert explored(masters=2, lag=1, fault="crash").witnessed == {}

@@ -1,0 +1,30 @@
+"""The pages about findings show the schedules that exploration finds today."""
+
+from __future__ import annotations
+
+import doctest
+import re
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.cli.explore import exploration_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import explore
+
+PAGES = Path(__file__).parents[5] / "docs/findings"
+BLOCK = re.compile(r"^```text\n\$ kubeproof explore (\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+SHOWN = {name: text for page in sorted(PAGES.glob("kube-*.md")) for name, text in BLOCK.findall(page.read_text())}
+
+
+@pytest.mark.parametrize("name", SHOWN)
+def test_a_page_shows_the_shortest_schedule(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    seen = "\n".join(exploration_lines(explore(name, (), Limits())))
+    assert doctest.OutputChecker().check_output(SHOWN[name], seen, doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE), seen
+
+
+def test_every_page_about_the_scheduler_has_one() -> None:
+    pages = sorted(PAGES.glob("kube-scheduler-*.md"))
+    assert pages
+    assert [page.name for page in pages if not BLOCK.search(page.read_text())] == []

@@ -1,0 +1,76 @@
+"""Simulated control planes are safe and come to rest, whatever faults happen."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.simulation import Outcome
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_from, plan_of
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
+from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
+from kubeproof.impl.control_plane.workloads import WORKLOADS
+
+ROOT = Path(__file__).parents[5]
+OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", "partition", "pause", "outage"
+"""Those that matter most to workloads."""
+
+
+def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
+    return run_into(plan_of(3, nodes, seed, ["all"], topology), Limits(), None)
+
+
+@pytest.mark.parametrize(("seed", "topology"), [(16, "stacked"), (101, "external")])
+def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
+    outcome = run(seed, topology=topology, nodes=4)
+    assert outcome.verdict is Verdict.HOLDS, outcome
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first", range(1, 10_000, 100))
+def test_many_clusters_are_safe_and_come_to_rest(first: int) -> None:
+    outcomes = {seed: run(seed) for seed in range(first, first + 100)}
+    assert {seed: outcome for seed, outcome in outcomes.items() if outcome.verdict is not Verdict.HOLDS} == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(1, 51))
+def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
+    outcome = run_into(plan_of(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS), Limits(), None)
+    assert outcome.verdict is Verdict.HOLDS, outcome
+
+
+@pytest.mark.parametrize(
+    ("given", "place"),
+    [
+        ({"masters": 0}, "--masters"),
+        ({"nodes": 251}, "--nodes"),
+        ({"seed": -1}, "--seed"),
+        ({"topology": "round"}, "--topology"),
+        ({"faults": ["rain"]}, "--faults"),
+        ({"bugs": ["none"]}, "--bug"),
+        ({"workload": ["none"]}, "--workload"),
+    ],
+)
+def test_wrong_parameters_are_named(given: dict[str, object], place: str) -> None:
+    with pytest.raises(InvalidInput, match=f"^{place}: "):
+        plan_of(**given)  # type: ignore[arg-type]
+
+
+def test_the_manual_lists_all_faults_and_workloads() -> None:
+    page = (ROOT / "docs" / "cluster.md").read_text()
+    listed = FAULTS | {name: each.sentence for name, each in WORKLOADS.items()}
+    assert [name for name, sentence in listed.items() if f"| `{name}` | {sentence} |" not in page] == []
+
+
+def test_a_run_of_a_version_without_workloads_is_read() -> None:
+    options = plan_of(seed=5, faults=["crash"]).options()
+    del options["workload"]
+    assert plan_from(options) == plan_of(seed=5, faults=["crash"])
+
+
+def test_all_faults_are_those_that_may_happen_anywhere() -> None:
+    assert {*FAULTS} - {*plan_of(faults=["all"]).faults} == {*LEFT_OUT}
