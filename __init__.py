@@ -96,6 +96,7 @@ MOVED = {
     "conformance.systems.scheduler": "conformance.systems.kubernetes.answers.scheduler",
     "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
     "impl.cluster.control_plane": "impl.control_plane",
+    "conformance.run.records": "conformance.systems.etcd.histories.records",
     "models.logic.parallel": "conformance.workers.processes",
 }
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""

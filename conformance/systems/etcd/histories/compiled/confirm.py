@@ -10,7 +10,6 @@ import numpy as np
 from kubeproof.conformance.histories import UNKNOWN
 from kubeproof.conformance.histories.frontier import search
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.records.decoding import Records, Unusual
 from kubeproof.conformance.systems.etcd.histories.compactions import READ, Compactions, Revisions, Use, as_history
 from kubeproof.conformance.systems.etcd.histories.compiled.order import (
     ANSWERED,
@@ -30,6 +29,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import Store
 from kubeproof.conformance.systems.etcd.histories.compiled.watches import doubtful
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, NEVER, PUT, RANGE, Operation
 from kubeproof.conformance.systems.etcd.histories.order import WRITES
+from kubeproof.conformance.systems.etcd.histories.records.decoding import Records, Unusual
 from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 Files = Sequence[Iterable[bytes]]

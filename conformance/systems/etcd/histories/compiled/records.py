@@ -5,10 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run import records
 from kubeproof.conformance.run.compiling import Compiler
-from kubeproof.conformance.run.records.fields import slots
-from kubeproof.conformance.systems.etcd.histories import operations, watching
+from kubeproof.conformance.systems.etcd.histories import operations, records, watching
+from kubeproof.conformance.systems.etcd.histories.records.fields import slots
 
 _HERE = Path(__file__).parent
 

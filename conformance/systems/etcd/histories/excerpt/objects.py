@@ -6,13 +6,13 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.run.records.objects import object_of
 from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined
 from kubeproof.conformance.systems.etcd.histories.compiled.records import WATCH
 from kubeproof.conformance.systems.etcd.histories.compiled.selection import number_after
 from kubeproof.conformance.systems.etcd.histories.compiled.store import KEY, REVISION, VALUE_AT, VERSION
 from kubeproof.conformance.systems.etcd.histories.compiled.watches import responses_about
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation, Pair, Value
+from kubeproof.conformance.systems.etcd.histories.records.objects import object_of
 from kubeproof.conformance.systems.etcd.histories.report import line_of
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 

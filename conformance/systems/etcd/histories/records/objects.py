@@ -6,8 +6,8 @@ from typing import Any, TypeVar
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.records.decoding import Records
-from kubeproof.conformance.run.records.fields import INTEGER, LIST, NEXT, RECORD, TEXT, TRUTH, contents
+from kubeproof.conformance.systems.etcd.histories.records.decoding import Records
+from kubeproof.conformance.systems.etcd.histories.records.fields import INTEGER, LIST, NEXT, RECORD, TEXT, TRUTH, contents
 
 Item = TypeVar("Item", bound=Struct)
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.run.records.words import compiled, word, zero_bytes_below
+from kubeproof.conformance.systems.etcd.histories.records.words import compiled, word, zero_bytes_below
 
 _ONES, _HIGH = np.uint64(0x0101010101010101), np.uint64(0x8080808080808080)
 _QUOTES, _BACKSLASHES, _SPACES = (np.uint64(byte * 0x0101010101010101) for byte in b'"\\ ')

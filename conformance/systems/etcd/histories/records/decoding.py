@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from msgspec import Struct
 
-from kubeproof.conformance.run.records.fields import (
+from kubeproof.conformance.systems.etcd.histories.records.fields import (
     ANYTHING,
     INTEGER,
     LIST,
@@ -20,8 +20,16 @@ from kubeproof.conformance.run.records.fields import (
     Fields,
     fields_of,
 )
-from kubeproof.conformance.run.records.texts import Texts, enter, number_of, quoted, texts_with_room, unescaped, with_more_room
-from kubeproof.conformance.run.records.words import MARGIN, compiled, word
+from kubeproof.conformance.systems.etcd.histories.records.texts import (
+    Texts,
+    enter,
+    number_of,
+    quoted,
+    texts_with_room,
+    unescaped,
+    with_more_room,
+)
+from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, compiled, word
 
 QUOTE, COMMA, COLON, OPEN, CLOSE, BEGIN, END, MINUS, ZERO, NINE = b'",:{}[]-09'
 BACKSLASH = 92
