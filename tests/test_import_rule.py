@@ -144,6 +144,8 @@ def wrong_ways(folders: Mapping[str, set[str]]) -> list[str]:
             broken += [f"{folder} -> {each}" for each in sorted(imported - ENGINES)]
         elif folder.startswith("systems/"):
             broken += [f"{folder} -> {each}" for each in sorted(imported & ABOVE_SUBJECTS)]
+        elif folder == "library" and "cli" in imported:
+            broken.append("library -> cli")
     try:
         TopologicalSorter(folders).prepare()
     except CycleError as error:
@@ -166,6 +168,7 @@ def test_folders_depend_on_each_other_one_way() -> None:
         ("explore.worker", "from kubeproof.conformance.systems import raft", ["explore -> systems/raft"]),
         ("systems.raft.model.model", "import kubeproof.conformance.check", ["systems/raft -> check"]),
         ("systems.raft.model.model", "from kubeproof.conformance import cli", ["systems/raft -> cli"]),
+        ("library.outcomes", "from kubeproof.conformance.cli.output import Report", ["library -> cli"]),
         ("nodes.cluster", "from kubeproof.conformance.check import check_file", ["a circle"]),
         ("nodes.cluster", "from kubeproof.conformance.systems.raft.model import model", []),
     ],

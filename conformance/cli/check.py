@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
 from contextlib import redirect_stdout
 from functools import partial
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import click
 
 from kubeproof.conformance.cli.options import OneOf, cluster_option, engine_options
-from kubeproof.conformance.cli.output import Report, lines_for_people
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -58,7 +58,7 @@ def check(
     from kubeproof.conformance.check import check_merged
     from kubeproof.conformance.cli.history_model import chosen_model
 
-    lines = partial(_lines, all_violations=all_violations)
+    lines = partial(check_lines, all_violations=all_violations)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
     if merge:
@@ -87,11 +87,3 @@ def _check_alone(path: str, limits: Limits, *, model: str | None, format_: str |
 
     with chosen_model(model) as chosen:
         return _check(path, limits, chosen=chosen, format_=format_, all_violations=all_violations)
-
-
-def _lines(result: Result, *, all_violations: bool) -> list[str]:
-    """The result for people, with the properties that were not judged; --json says why."""
-    lines = lines_for_people(result, all_violations=all_violations)
-    if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
-        lines.append(f"          not judged: {', '.join(not_judged)}")
-    return lines

@@ -9,7 +9,8 @@ import click
 import msgspec
 
 from kubeproof.conformance.cli.options import engine_options, set_option, threads_option
-from kubeproof.conformance.cli.output import Report, lines_for_people, printable
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 

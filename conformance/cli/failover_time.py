@@ -7,7 +7,8 @@ from fractions import Fraction
 import click
 
 from kubeproof.conformance.cli.options import report_options
-from kubeproof.conformance.cli.output import Report, lines_for_people, row
+from kubeproof.conformance.cli.output import Report, row
+from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 

@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 
 import click
 
-from kubeproof.conformance.cli.output import counted_as, lines_for_people, printable
+from kubeproof.conformance.cli.output import counted_as
+from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}

@@ -21,7 +21,7 @@ from kubeproof.conformance.cli.explore import explore
 from kubeproof.conformance.cli.failover_time import failover_time
 from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.cli.interaction import interaction
-from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written, printable
+from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written
 from kubeproof.conformance.cli.prove import prove, spec
 from kubeproof.conformance.cli.record import record
 from kubeproof.conformance.cli.replay import replay
@@ -30,6 +30,7 @@ from kubeproof.conformance.cli.serve import serve
 from kubeproof.conformance.cli.show import export, report, show
 from kubeproof.conformance.cli.simulate import simulate
 from kubeproof.conformance.cli.verify import verify
+from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
 INVALID_USE = 3

@@ -5,15 +5,13 @@ from __future__ import annotations
 import json
 import os
 import re
-import shlex
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from io import TextIOWrapper
-from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
 
-import click
-
+from kubeproof.conformance.report.results import Lines, lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
 
@@ -23,69 +21,12 @@ if TYPE_CHECKING:
 INTERNAL_ERROR = 4
 WIDEST = 1000
 
-_COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
-
-# Integers in the details of a result that are not amounts.
-_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed"})
-
 
 def escape_what_cannot_be_written() -> None:
     """Escape characters that the terminal's encoding lacks, instead of failing."""
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
-
-
-def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
-    """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
-    figures = ", ".join(
-        f"{value:,} {name}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES
-    )
-    lines = [
-        f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures}{', ' if figures else ''}{result.seconds:.2f} s)"
-    ]
-    if result.property or result.message:
-        lines.append("          " + ": ".join(printable(text) for text in (result.property, result.message) if text))
-    lines += _rejected_by(result.details)
-    evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
-    at, event = result.details.get("line"), result.details.get("event")
-    for item in evidence:
-        if at is None or item["line"] != at:
-            lines.append(f"          {_place(item, result)}{printable(str(item['what']))}")
-        elif event is not None:  # the message describes this event, but names no line
-            lines.append(f"          {_place(item, result)}event {event}")
-    violations = cast(Sequence[Any], result.details.get("violations") or ())
-    first_of_each = {each["property"]: each for each in reversed(violations)}
-    for other in violations[1:] if all_violations else [each for each in first_of_each.values() if each != violations[0]][::-1]:
-        lines.append(f"          {other['property']}: {printable(other['message'])}")
-        lines += _rejected_by(other)
-        lines += [f"          {_place(item, result)}{printable(str(item['what']))}" for item in other["evidence"]]
-    run = result.details.get("run")
-    if command := result.details.get("replay") or (run and f"kubeproof replay {shlex.quote(str(run))}"):
-        lines += [f"          replay: {printable(str(command))}"] if result.verdict is Verdict.VIOLATED else []
-    if diff := result.details.get("diff"):
-        lines += [f"          {printable(line)}" for line in str(diff).splitlines()]
-    return lines
-
-
-def _rejected_by(violation: Mapping[str, object]) -> list[str]:
-    """The guard that rejects a violation, if a specification has one."""
-    guard = cast(Mapping[str, str], violation.get("guard"))
-    return [f"          rejected by {guard['spec']}.{guard['action']}: guard {guard['guard']} fails"] if guard else []
-
-
-def _place(item: Mapping[str, object], result: Result) -> str:
-    if item["line"] is None:
-        return ""
-    file = item.get("file", result.subject)
-    return f"line {item['line']}: " if file == result.subject else f"{printable(str(file))}:{item['line']}: "
-
-
-def coloured(verdict: Verdict) -> str:
-    """A verdict, eight characters wide, and in colour on a terminal."""
-    text = verdict.value.upper().ljust(8)
-    is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-    return click.style(text, fg=_COLOUR[verdict], bold=True) if is_coloured else text
 
 
 def row(*cells: tuple[object, int]) -> str:
@@ -112,11 +53,6 @@ def print_table(rows: Iterable[Sequence[str]]) -> None:
     print(*(line.rstrip() for line in capture.get().splitlines()), sep="\n", flush=True)
 
 
-def printable(text: str) -> str:
-    """Escape control characters, as input may contain terminal sequences."""
-    return "".join(c if c.isprintable() else f"\\x{ord(c):02x}" for c in text)
-
-
 def place_of(result: Result) -> tuple[str, int]:
     """The file and line that show the result best. Line 1 stands for the whole file.
 
@@ -132,8 +68,6 @@ def place_of(result: Result) -> tuple[str, int]:
 
 
 Judge = Callable[[str, Limits], Result]
-Lines = Callable[[Result], list[str]]
-"""Formats a result for people."""
 
 
 class Job(NamedTuple):

@@ -9,8 +9,9 @@ import click
 
 from kubeproof.conformance.cli.completion import completing
 from kubeproof.conformance.cli.options import cluster_option, engine_options
-from kubeproof.conformance.cli.output import Report, coloured, printable, row
+from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.report.results import coloured, printable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.output import printable
+from kubeproof.conformance.report.results import printable
 
 
 @click.group()

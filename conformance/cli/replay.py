@@ -5,7 +5,8 @@ from __future__ import annotations
 import click
 
 from kubeproof.conformance.cli.options import engine_options
-from kubeproof.conformance.cli.output import Report, lines_for_people
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.output import printable
+from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.extras import how_to_get
 
 if TYPE_CHECKING:

@@ -7,7 +7,8 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.cli.options import OneOf
-from kubeproof.conformance.cli.output import Report, printable
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.files import replacing
 
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.cli.explore import exploration_lines
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict

@@ -54,7 +54,7 @@ def explore(
     sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every local step must
     follow. Raises InvalidInput for a scenario that cannot be explored.
     """
-    from kubeproof.conformance.cli.explore import exploration_lines
+    from kubeproof.conformance.report.exploration import exploration_lines
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.explore import explore as explore_named
     from kubeproof.conformance.scenarios.own_model import imported

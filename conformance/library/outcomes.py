@@ -8,7 +8,7 @@ from typing import Any, Self, TypeVar
 import click
 import msgspec
 
-from kubeproof.conformance.cli.output import Lines, lines_for_people
+from kubeproof.conformance.report.results import Lines, lines_for_people
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}

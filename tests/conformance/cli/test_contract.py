@@ -19,7 +19,8 @@ import pytest
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.output import Report, place_of, printable
+from kubeproof.conformance.cli.output import Report, place_of
+from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code

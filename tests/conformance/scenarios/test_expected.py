@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.cli.explore import exploration_lines
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore

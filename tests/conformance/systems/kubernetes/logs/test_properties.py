@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.cli.output import lines_for_people
+from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES

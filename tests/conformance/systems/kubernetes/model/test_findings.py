@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.cli.explore import exploration_lines
+from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 

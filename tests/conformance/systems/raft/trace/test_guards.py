@@ -14,7 +14,7 @@ import pytest
 from msgspec.structs import replace as changed
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.cli.output import lines_for_people
+from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS
