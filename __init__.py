@@ -1,7 +1,8 @@
 """kubeproof: a formal model, a reference and a conformance harness for Kubernetes-style control planes.
 
 `check`, `explore`, `prove`, `simulate` and `schedule` do what the commands of these names do, and return typed results.
-`operator_model` makes a model of an operator, which `explore` takes.
+`operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
+model of any other system. Bad input raises `InvalidInput`.
 
 Modules that have moved since commit 11ef37f are still imported by their old names: MOVED says where they are.
 """
@@ -20,13 +21,36 @@ from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.explore.system import Event, Message, Model, Network, Property, Step
     from kubeproof.conformance.library.functions import check, explore, prove, schedule, simulate
+    from kubeproof.conformance.run.verdict import InvalidInput
     from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
 
 IMPORTED_AT = time.time()
 """Files that are newer may differ from the code that runs."""
 
-__all__ = ["check", "explore", "operator_model", "prove", "schedule", "simulate"]
+__all__ = [
+    "Event",
+    "InvalidInput",
+    "Message",
+    "Model",
+    "Network",
+    "Property",
+    "Step",
+    "check",
+    "explore",
+    "operator_model",
+    "prove",
+    "schedule",
+    "simulate",
+]
+
+_DEFINED_IN = {
+    **dict.fromkeys(("check", "explore", "prove", "schedule", "simulate"), "conformance.library.functions"),
+    **dict.fromkeys(("Event", "Message", "Model", "Network", "Property", "Step"), "conformance.explore.system"),
+    "InvalidInput": "conformance.run.verdict",
+    "operator_model": "conformance.systems.kubernetes.model.operator",
+}
 
 MOVED = {
     "testing": "conformance.library.testing",
@@ -103,11 +127,9 @@ MOVED = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import the functions only when they are used: `kubeproof --help` starts fast."""
-    if name == "operator_model":
-        return import_module(f"{__name__}.conformance.systems.kubernetes.model.operator").operator_model
-    if name in __all__:
-        return getattr(import_module(f"{__name__}.conformance.library.functions"), name)
+    """Import the names only when they are used: `kubeproof --help` starts fast."""
+    if name in _DEFINED_IN:
+        return getattr(import_module(f"{__name__}.{_DEFINED_IN[name]}"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 

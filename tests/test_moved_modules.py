@@ -29,6 +29,12 @@ def test_a_folder_that_has_moved_into_itself():
     assert import_module(old).__name__ == old
 
 
+@pytest.mark.parametrize("name", kubeproof.__all__)
+def test_exported_names_are_those_of_their_modules(name):
+    value = getattr(kubeproof, name)
+    assert value is getattr(import_module(value.__module__), name)
+
+
 def test_nothing_is_hidden() -> None:
     """A module that is there under an old name could not be imported."""
     root = Path(kubeproof.__file__).parent
