@@ -11,7 +11,11 @@ unexport PYTHONDONTWRITEBYTECODE
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
 
-setup: .venv/ready  ## make .venv from the pinned requirements
+setup: .venv/ready .ns/kubeproof  ## make .venv from the pinned requirements
+
+# The checkout is the package and may have any name. Editors and type checkers look for a folder called kubeproof.
+.ns/kubeproof:
+	mkdir -p .ns && ln -sfn .. $@
 
 # A copied environment imports the checkout that it was made for, so it is made anew.
 ifneq ($(shell cat .venv/ready 2> /dev/null),$(CURDIR))
@@ -98,8 +102,7 @@ test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one
 check: setup  ## format, lint, types, import rule
 	$(RUN) ruff format --check .
 	$(RUN) ruff check .
-	@mkdir -p .ns && ln -sfn .. .ns/kubeproof
-	MYPYPATH=.ns $(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks
+	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks
 	$(RUN) pytest -q tests/test_import_rule.py
 
 benchmark: setup  ## measure speed and memory (benchmarks/README.md)
