@@ -120,7 +120,9 @@ SUBJECTS = (
         },
     ),
     Subject("failover", model="conformance.systems.kubernetes.model.failover:model"),
-    Subject("cluster", model="conformance.nodes.models.cluster:model", simulation="conformance.systems.kubernetes.simulation"),
+    Subject("cluster", simulation="conformance.systems.kubernetes.simulation"),
+    # Third-party Raft nodes. Scenario files call them `cluster`, too.
+    Subject("cluster", model="conformance.nodes.models.cluster:model"),
     Subject("raft-nodes", model="conformance.nodes.models.raft_nodes:model"),
     Subject("register", model="conformance.systems.examples.register:model"),
     Subject("two-phase-commit", model="conformance.systems.examples.two_phase_commit:model"),

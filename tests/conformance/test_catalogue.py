@@ -51,6 +51,8 @@ def test_names_are_unique() -> None:
     modules = [import_module(f"kubeproof.{module}") for subject in SUBJECTS for module in subject.bugs]
     bugs = [name for module in modules for name in module.KNOWN_BUGS]
     maps = [name for subject in SUBJECTS for name in subject.maps]
-    for names in (bugs, maps, [subject.name for subject in SUBJECTS]):
+    models = [subject.name for subject in SUBJECTS if subject.model]
+    simulations = [subject.name for subject in SUBJECTS if subject.simulation]
+    for names in (bugs, maps, models, simulations):
         assert [name for name, times in Counter(names).items() if times > 1] == []
     assert known_bugs().keys() == {*bugs}
