@@ -120,6 +120,12 @@ MOVED = {
     "conformance.systems.scheduler": "conformance.systems.kubernetes.answers.scheduler",
     "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
     "impl.cluster.control_plane": "impl.control_plane",
+    "impl.apiserver.registry.strategy": "impl.apiserver.strategy",
+    "impl.apiserver.registry.pod_eviction": "impl.apiserver.actions.eviction",
+    "impl.apiserver.registry.pod_streams": "impl.apiserver.actions.streams",
+    "impl.apiserver.registry.scale": "impl.apiserver.actions.scale",
+    "impl.apiserver.registry.service_account_token": "impl.apiserver.actions.token_request",
+    "impl.apiserver.registry.subresources": "impl.apiserver.actions.subresources",
     "conformance.run.records": "conformance.systems.etcd.histories.records",
     "models.logic.parallel": "conformance.workers.processes",
 }

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.schedule.objects import Found, by_resource, read_objects
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 Lists = Mapping[str, list[Object]]
 """The objects of a cluster by resource."""

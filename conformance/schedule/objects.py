@@ -12,8 +12,8 @@ from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
 COMMAND = re.compile(rb"^(?:%b)?(?:kubectl|oc|k) \S.*$|^%b\s*\Z|^```.*$" % (PROMPT, PROMPT), re.MULTILINE)

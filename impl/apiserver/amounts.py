@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kubeproof.impl.apiserver.quantities import Quantity, parse
-from kubeproof.impl.apiserver.registry.pod_resources import HUGE_PAGES, QOS, amounts
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 Amounts = dict[str, Quantity]
+HUGE_PAGES = "hugepages-"
+QOS = ("cpu", "memory")
+"""The resources that decide about the quality of service."""
 
 
 def number(count: int) -> Quantity:
@@ -22,6 +24,11 @@ ZERO, ONE = number(0), number(1)
 def parsed(values: Mapping[str, str] | None) -> Amounts:
     """The amounts of a resource list."""
     return {name: parse(value) for name, value in (values or {}).items()}
+
+
+def amounts(resources: Object | None, name: str) -> Amounts:
+    """The requests or the limits of a container."""
+    return parsed((resources or {}).get(name))
 
 
 def plus(first: Amounts, second: Amounts) -> Amounts:

@@ -9,8 +9,8 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, invalid_value
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode, parse, parse_protobuf
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"
 READABLE = (JSON, "application/yaml", PROTOBUF)

@@ -8,9 +8,9 @@ from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.registry.priority_class import SYSTEM
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Object
 
 NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 PRIORITIES = {

@@ -7,8 +7,8 @@ from random import Random
 
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN, User
 
 SERVER = "kube-apiserver"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 
 def fill(value: Object, **defaults: Any) -> None:

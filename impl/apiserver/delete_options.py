@@ -9,8 +9,8 @@ from kubeproof.impl.apiserver.bodies import value_of
 from kubeproof.impl.apiserver.errors import bad_request, invalid_value, not_supported
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.write_options import dry_run_problems, invalid_options
 
 KIND = "DeleteOptions"

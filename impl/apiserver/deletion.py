@@ -12,9 +12,9 @@ from kubeproof.impl.apiserver import metadata, storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.delete_options import FINALIZERS, DeleteOptions
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import conflict, not_found, read
 
 

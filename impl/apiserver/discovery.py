@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver import openapi
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.representation import accepted
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 VERSION = {
     "major": "1",

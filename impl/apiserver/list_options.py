@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.errors import Cause, bad_request, forbidden_field, not_supported
-from kubeproof.impl.apiserver.registry.strategy import Strategy
 from kubeproof.impl.apiserver.selectors import InvalidSelector, Selector, parse_fields, parse_labels
 from kubeproof.impl.apiserver.storage import ListOptions, VersionMatch
+from kubeproof.impl.apiserver.strategy import Strategy
 from kubeproof.impl.apiserver.write_options import invalid_options
 
 MATCH = "resourceVersionMatch"

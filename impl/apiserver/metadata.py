@@ -10,7 +10,7 @@ from typing import Any
 
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
 from kubeproof.impl.apiserver.names import annotation_problems, finalizer_problems, label_problems
-from kubeproof.impl.apiserver.registry.strategy import Object, Strategy
+from kubeproof.impl.apiserver.strategy import Object, Strategy
 
 GENERATED = "bcdfghjklmnpqrstvwxz2456789"
 """The characters of generated names: no vowels, and nothing that looks like something else."""

@@ -13,8 +13,8 @@ from functools import cached_property
 from hashlib import sha256
 
 from kubeproof.impl.apiserver.openapi_schemas import PREFIX, Schema, common_fields, components, name_of
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import type_named, type_of
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 METADATA = "meta.v1.ObjectMeta"
 JSON = "application/json"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.apiserver.strategy import Kind
 
 
 class Target(NamedTuple):

@@ -9,9 +9,9 @@ from kubeproof.impl.apiserver.list_options import list_options, selectors, watch
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.representation import Representation
 from kubeproof.impl.apiserver.storage import ContinueToken, ListOptions, ObjectList, Operation, VersionMatch, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event, Watch, bookmark
 from kubeproof.impl.apiserver.writes import not_found
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
+from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.tables import INCLUDED, table
 from kubeproof.impl.apiserver.watch import Event
 

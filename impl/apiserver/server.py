@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver import metadata, reads, representation
+from kubeproof.impl.apiserver.actions import action_of
 from kubeproof.impl.apiserver.admission import AllPlugins
 from kubeproof.impl.apiserver.authentication import authenticated
 from kubeproof.impl.apiserver.bodies import named, object_of
@@ -19,10 +20,10 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches import patch
 from kubeproof.impl.apiserver.paths import Directory, Target
 from kubeproof.impl.apiserver.registry.kinds import KINDS
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.representation import Representation
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.users import User
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.write_options import read_options
@@ -74,9 +75,9 @@ class ApiServer:
             return Response(error.code, error.status(), tuple(context.warnings), headers, awaited)
 
     def _answered(self, request: Request, target: Target, context: Context) -> Operation[tuple[int, Object | Watch]]:
-        action = target.kind.strategy.actions.get(target.subresource)
+        action = action_of(target)
         if action is not None:
-            code, value = yield from action(self, target, request, context)
+            code, value = yield from action(self.admission, target, request, context)
             return code, encode(value) if isinstance(value, dict) else value
         show = representation.wanted(request, target.kind, context.now)
         match _verb(request, target):

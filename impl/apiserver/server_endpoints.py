@@ -11,9 +11,9 @@ from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.metadata import later
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.endpoints import ENDPOINTS
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import create, update
 
 SERVICE = "kubernetes"

@@ -16,8 +16,8 @@ from typing import Any
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.metadata import later, new_uid
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import AUTHENTICATED, User
 
 ISSUER = "https://kubernetes.default.svc"

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Change, Expired, Interest, ListOptions, WatchCache
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 PENDING_LIMIT = 10_000
 """Events that wait for a client. The watch of a slower one ends; it can go on from the last version that it has seen."""

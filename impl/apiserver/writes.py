@@ -10,9 +10,9 @@ from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.managed_fields.tracking import keep_times, tracker_of
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import encode, load
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
+from kubeproof.impl.apiserver.strategy import Object
 
 Verb = Literal["update", "patch", "apply"]
 """Change of an object by a client. Server-side apply has noted the owners of fields already."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 
 def newest_default(classes: Iterable[Object], *annotations: str) -> str | None:

@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.admission.rejection import forbidden
-from kubeproof.impl.apiserver.amounts import ZERO, Amounts, of_pod, parsed
+from kubeproof.impl.apiserver.amounts import ZERO, Amounts, amounts, of_pod, parsed
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.defaults import part
 from kubeproof.impl.apiserver.quantities import MILLI, Quantity
-from kubeproof.impl.apiserver.registry.pod_resources import amounts
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 ANNOTATION = "kubernetes.io/limit-ranger"
 DEFAULTS = {"requests": "defaultRequest", "limits": "default"}

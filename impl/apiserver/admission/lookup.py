@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.names import SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 
 def looked_up(caches: WatchCaches, folder: str, name: str) -> Operation[Object]:

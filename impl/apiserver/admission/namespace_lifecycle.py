@@ -11,8 +11,8 @@ from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.metadata import later
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 IMMORTAL = ("default", "kube-system", "kube-public")
 DOUBT_S = 30

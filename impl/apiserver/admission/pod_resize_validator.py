@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from kubeproof.impl.apiserver.admission.rejection import forbidden
-from kubeproof.impl.apiserver.amounts import ZERO, of_pod, parsed, plus
+from kubeproof.impl.apiserver.amounts import QOS, ZERO, of_pod, parsed, plus
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import Cause
-from kubeproof.impl.apiserver.registry.pod_resources import QOS
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 
 SYSTEM = "kubernetes.io/os"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from kubeproof.impl.apiserver.admission.rejection import forbidden, is_about
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.registry.priority_class import SYSTEM
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 NO_CLASS: Object = {"value": 0, "preemptionPolicy": "PreemptLowerPriority"}
 FIELDS = {"priority": "value", "preemptionPolicy": "preemptionPolicy"}

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import Context
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import ListOptions, Operation, Preconditions
+from kubeproof.impl.apiserver.strategy import Object
 
 
 class AlreadyReserved(Exception):

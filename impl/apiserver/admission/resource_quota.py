@@ -20,9 +20,9 @@ from kubeproof.impl.apiserver.context import SERVER, Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.resource_quota import RESOURCE_QUOTA
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import update
 
 IGNORED = ("events", "events.events.k8s.io")

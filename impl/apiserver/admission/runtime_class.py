@@ -6,8 +6,8 @@ from kubeproof.impl.apiserver.admission.lookup import looked_up
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.amounts import parsed
 from kubeproof.impl.apiserver.context import Admission, Context, Write
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 
 class RuntimeClass(Admission):

@@ -8,8 +8,8 @@ from kubeproof.impl.apiserver.admission.lookup import looked_up
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.metadata import generated_name
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.strategy import Object
 
 MOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount"
 VOLUME = "kube-api-access-"

@@ -16,8 +16,8 @@ from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause, internal_error, invalid_value
 from kubeproof.impl.apiserver.metadata import later
 from kubeproof.impl.apiserver.registry.service import WITH_NODE_PORTS, is_headless, needs_health_check
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import invalid
 
 NETWORK = IPv4Network("10.96.0.0/16")

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from kubeproof.impl.apiserver import addresses
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
 from kubeproof.impl.apiserver.registry.service import HEADLESS, validated_addresses
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 FAMILY = "IPv4"
 SINGLE = "SingleStack"

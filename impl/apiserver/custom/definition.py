@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.custom import schemas
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
 from kubeproof.impl.apiserver.names import LABEL_1035, SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
 """The finalizer that keeps a deleted definition until its objects are gone."""

@@ -17,9 +17,9 @@ from kubeproof.impl.apiserver.delete_options import DeleteOptions
 from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import update
 
 RULES = "x-kubernetes-validations"

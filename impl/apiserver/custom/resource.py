@@ -11,8 +11,7 @@ from kubeproof.impl.apiserver.custom.definition import condition
 from kubeproof.impl.apiserver.custom.structural import Schema
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
 from kubeproof.impl.apiserver.json_paths import found_at
-from kubeproof.impl.apiserver.registry.scale import scale
-from kubeproof.impl.apiserver.registry.strategy import METADATA, Kind, Object, ScaledFields, Strategy
+from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, ScaledFields, Strategy
 
 
 class CustomStrategy(Strategy):
@@ -35,7 +34,7 @@ class CustomStrategy(Strategy):
         if paths := subresources.get("scale"):
             places = (paths["specReplicasPath"], paths["statusReplicasPath"], paths.get("labelSelectorPath", ""))
             self.scaled_fields = ScaledFields(*[place.removeprefix(".") for place in places])
-            self.actions = {"scale": scale}
+            self.actions = ("scale",)
         self.schema: Schema = version["schema"]["openAPIV3Schema"]
         self._api_version = f"{spec['group']}/{version['name']}"
         self._stored_version = f"{spec['group']}/{next(each['name'] for each in spec['versions'] if each.get('storage'))}"

@@ -9,8 +9,8 @@ from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITIO
 from kubeproof.impl.apiserver.custom.resource import kinds_of
 from kubeproof.impl.apiserver.discovery import Discovery
 from kubeproof.impl.apiserver.paths import Directory
-from kubeproof.impl.apiserver.registry.strategy import Kind
 from kubeproof.impl.apiserver.storage import WatchCaches
+from kubeproof.impl.apiserver.strategy import Kind
 
 DEFINITIONS = f"/{CUSTOM_RESOURCE_DEFINITION.folder}/"
 

@@ -21,8 +21,8 @@ from kubeproof.impl.apiserver.managed_fields.managers import (
 )
 from kubeproof.impl.apiserver.managed_fields.merging import merged, with_named_fields, without
 from kubeproof.impl.apiserver.managed_fields.shapes import Shape, shape_of, shape_of_schema
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import decode, type_named, type_of
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 UNOWNED = {
     "name", "namespace", "creationTimestamp", "selfLink", "uid", "clusterName", "generation", "managedFields", "resourceVersion",

@@ -12,9 +12,9 @@ from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.server_side_apply import applied
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.schema import load, plain, strict_problems, text_of, type_of
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.write_options import APPLY_PATCH
 from kubeproof.impl.apiserver.writes import conflict, update, update_or_create
 

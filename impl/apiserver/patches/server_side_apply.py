@@ -22,8 +22,8 @@ from kubeproof.impl.apiserver.names import ANNOTATIONS_MAX
 from kubeproof.impl.apiserver.patches.go_json import go_json
 from kubeproof.impl.apiserver.patches.merge import merged
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode, plain, strict_problems
+from kubeproof.impl.apiserver.strategy import Object
 
 KUBECTL = "kubectl"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"

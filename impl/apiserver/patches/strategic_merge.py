@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import Field, Type
+from kubeproof.impl.apiserver.strategy import Object
 
 PATCH = "$patch"
 RETAIN_KEYS = "$retainKeys"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, too_long
 from kubeproof.impl.apiserver.registry.data import SIZE_MAX, immutable_problems, key_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 
 class ConfigMapStrategy(Strategy):

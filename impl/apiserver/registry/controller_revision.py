@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.checks import at_least, immutable
 from kubeproof.impl.apiserver.errors import Cause, required
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 
 class ControllerRevisionStrategy(Strategy):

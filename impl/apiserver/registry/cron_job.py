@@ -10,8 +10,8 @@ from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import SUBDOMAIN
 from kubeproof.impl.apiserver.registry import job, pod_template
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
 from kubeproof.impl.apiserver.registry.time_zones import TIME_ZONES
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 NAME_MAX = 52
 """Names of jobs have 11 characters more."""

@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_m
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.registry import pod_template
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
 MORE_COUNTS = ("updatedNumberScheduled", "numberAvailable", "numberUnavailable")

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 SIZE_MAX = 1024 * 1024
 KEY = re.compile(r"(?!\.\.)(?!\.$)[-._a-zA-Z0-9]{1,253}")

@@ -9,8 +9,7 @@ from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_m
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported
 from kubeproof.impl.apiserver.registry import pod_template
-from kubeproof.impl.apiserver.registry.scale import scale
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("replicas", "updatedReplicas", "readyReplicas", "availableReplicas")
 TYPES = ("Recreate", "RollingUpdate")
@@ -23,7 +22,7 @@ class DeploymentStrategy(Strategy):
     empty = MappingProxyType({"spec": {"replicas": 0}})
     subresources = ("status",)
     kept_by_status = ("labels",)
-    actions = {"scale": scale}  # noqa: RUF012
+    actions = ("scale",)
 
     def default(self, value: Object) -> None:
         spec = value["spec"]

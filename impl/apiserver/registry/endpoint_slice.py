@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, duplicate, invalid_value, required, too_many
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN, is_value, label_problems
 from kubeproof.impl.apiserver.registry.service import PROTOCOLS
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 ADDRESS_TYPES = ("FQDN", "IPv4", "IPv6")
 ENDPOINTS_MAX, ADDRESSES_MAX, PORTS_MAX, TOPOLOGY_MAX, HINTS_MAX = 1000, 100, 20_000, 16, 8

@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, required
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN
 from kubeproof.impl.apiserver.registry.service import PROTOCOLS
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 
 class EndpointsStrategy(Strategy):

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from kubeproof.impl.apiserver.checks import immutable, qualified
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
 from kubeproof.impl.apiserver.names import PATH_SEGMENT, SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
 from kubeproof.impl.apiserver.schema import encode
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 RENAMED = {
     "involvedObject": "regarding",

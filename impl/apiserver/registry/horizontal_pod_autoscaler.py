@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_valu
 from kubeproof.impl.apiserver.names import LABEL, PATH_SEGMENT
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.apiserver.registry.pod_resources import name_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 SOURCES = ("Object", "External", "Pods", "Resource", "ContainerResource")
 """Types of metrics. Each has a field with the same name."""

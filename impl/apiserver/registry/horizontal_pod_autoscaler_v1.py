@@ -9,8 +9,8 @@ from __future__ import annotations
 import json
 
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER, HorizontalPodAutoscalerStrategy
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
+from kubeproof.impl.apiserver.strategy import Object
 
 CPU = {("spec", "metrics"): "targetCPUUtilizationPercentage", ("status", "currentMetrics"): "currentCPUUtilizationPercentage"}
 """The fields for the utilization of the CPU, and where autoscaling/v2 has it."""

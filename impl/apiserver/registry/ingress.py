@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.checks import PORT_NAME, address, between, domain_
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required, too_long
 from kubeproof.impl.apiserver.names import LABEL, PATH_SEGMENT, SUBDOMAIN, NameFormat
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 WILDCARD = NameFormat(
     re.compile(rf"\*\.{SUBDOMAIN.pattern.pattern}"),

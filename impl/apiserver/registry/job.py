@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, duplicate, invalid_value, not_supported, required, too_long, too_many
 from kubeproof.impl.apiserver.names import LABEL
 from kubeproof.impl.apiserver.registry import job_status, pod_template
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("parallelism", "completions", "activeDeadlineSeconds", "backoffLimit", "ttlSecondsAfterFinished")
 INDEX_COUNTS = ("backoffLimitPerIndex", "maxFailedIndexes")

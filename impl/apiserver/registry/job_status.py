@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from kubeproof.impl.apiserver.checks import at_least
 from kubeproof.impl.apiserver.errors import Cause, duplicate, invalid_value, required
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 COUNTS = ("active", "succeeded", "failed", "ready", "terminating")
 ENDS = {"Complete", "Failed"}

@@ -37,7 +37,7 @@ from kubeproof.impl.apiserver.registry.service import SERVICE
 from kubeproof.impl.apiserver.registry.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.apiserver.registry.stateful_set import STATEFUL_SET
 from kubeproof.impl.apiserver.registry.storage_class import STORAGE_CLASS
-from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.apiserver.strategy import Kind
 
 KINDS: tuple[Kind, ...] = (
     *PLAIN,

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COORDINATED = ("preferredHolder", "strategy")
 """Fields of coordinated leader election, which servers do not have by default."""

@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, i
 from kubeproof.impl.apiserver.quantities import Quantity, parse
 from kubeproof.impl.apiserver.registry import resource_names
 from kubeproof.impl.apiserver.registry.pod_resources import may_be_exceeded
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 TYPES = ("Container", "PersistentVolumeClaim", "Pod")
 ORDER = (

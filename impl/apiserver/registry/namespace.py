@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
 from kubeproof.impl.apiserver.names import LABEL, finalizer_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 NAME_LABEL = "kubernetes.io/metadata.name"
 

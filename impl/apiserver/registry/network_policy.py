@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver import addresses, checks, label_selectors
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
 from kubeproof.impl.apiserver.registry.service import PROTOCOLS
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 PEERS = {"ingress": "from", "egress": "to"}
 TYPES = ("Egress", "Ingress")

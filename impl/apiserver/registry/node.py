@@ -8,7 +8,7 @@ from kubeproof.impl.apiserver import addresses, checks
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import is_value
 from kubeproof.impl.apiserver.registry import resource_names
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 

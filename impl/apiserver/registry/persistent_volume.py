@@ -12,7 +12,7 @@ from kubeproof.impl.apiserver.names import SUBDOMAIN
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.apiserver.registry import volume_sources
 from kubeproof.impl.apiserver.registry.pod_scheduling import node_selector_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 ACCESS_MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
 RECLAIM_POLICIES = ("Delete", "Recycle", "Retain")

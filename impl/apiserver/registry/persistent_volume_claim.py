@@ -11,7 +11,7 @@ from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_valu
 from kubeproof.impl.apiserver.names import SUBDOMAIN
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.apiserver.registry.persistent_volume import mode_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 RESIZE_STATES = (
     "ControllerResizeInProgress",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.impl.apiserver.registry.strategy import METADATA, Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, Strategy
 
 
 def _rules(**attributes: Any) -> Strategy:

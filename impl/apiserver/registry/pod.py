@@ -17,12 +17,9 @@ from kubeproof.impl.apiserver.registry import (
     pod_updates,
     pod_volumes,
 )
-from kubeproof.impl.apiserver.registry.pod_binding import bind
 from kubeproof.impl.apiserver.registry.pod_conditions import set_condition
-from kubeproof.impl.apiserver.registry.pod_eviction import evict
 from kubeproof.impl.apiserver.registry.pod_resources import quality_of_service
-from kubeproof.impl.apiserver.registry.pod_streams import log, stream
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 ENDED = ("Succeeded", "Failed")
 GATED = {
@@ -42,12 +39,7 @@ class PodStrategy(Strategy):
     returns_deleted = True
     subresources = ("status", "ephemeralcontainers", "resize")
     kept_by_status = ("deletionTimestamp", "ownerReferences")
-    actions = {  # noqa: RUF012
-        "binding": bind,
-        "eviction": evict,
-        "log": log,
-        **dict.fromkeys(("attach", "exec", "portforward"), stream),
-    }
+    actions = ("attach", "binding", "eviction", "exec", "log", "portforward")
 
     def default(self, value: Object) -> None:
         spec = value["spec"]

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 MIRROR = "kubernetes.io/config.mirror"
 """Marks the image of a pod that a kubelet has from a file."""

@@ -20,7 +20,7 @@ from kubeproof.impl.apiserver.errors import (
 from kubeproof.impl.apiserver.names import LABEL
 from kubeproof.impl.apiserver.registry import pod_environment, pod_probes, pod_resources, pod_security, pod_volumes
 from kubeproof.impl.apiserver.registry.pod_images import pull_policy
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 PROTOCOLS = ("SCTP", "TCP", "UDP")
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")

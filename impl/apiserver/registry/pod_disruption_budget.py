@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_most_all, conditions, supports
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("currentHealthy", "desiredHealthy", "disruptionsAllowed", "expectedPods")
 POLICIES = ("AlwaysAllow", "IfHealthyBudget")

@@ -9,8 +9,8 @@ from kubeproof.impl.apiserver.checks import named, qualified
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN, NameFormat
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.registry.volume_sources import without_backsteps
+from kubeproof.impl.apiserver.strategy import Object
 
 VARIABLE = NameFormat(
     re.compile(r"[ -<>-~]+"),

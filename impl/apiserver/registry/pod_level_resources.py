@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.impl.apiserver.amounts import Amounts, of_pod
+from kubeproof.impl.apiserver.amounts import HUGE_PAGES, QOS, Amounts, amounts, of_pod
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported
 from kubeproof.impl.apiserver.registry import pod_resources
-from kubeproof.impl.apiserver.registry.pod_resources import HUGE_PAGES, QOS, amounts
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 
 def default(spec: Object) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from kubeproof.impl.apiserver.checks import at_least, choice, port
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 PROBES = ("livenessProbe", "readinessProbe", "startupProbe")
 HOOKS = ("postStart", "preStop")

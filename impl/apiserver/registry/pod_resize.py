@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from kubeproof.impl.apiserver.amounts import QOS
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value
 from kubeproof.impl.apiserver.registry.pod_annotations import MIRROR
-from kubeproof.impl.apiserver.registry.pod_resources import QOS, quality_of_service
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.registry.pod_resources import quality_of_service
+from kubeproof.impl.apiserver.strategy import Object
 
 KINDS = ("containers", "initContainers")
 PARTS = ("resources", "resizePolicy")

@@ -5,21 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kubeproof.impl.apiserver.amounts import HUGE_PAGES, QOS, amounts
 from kubeproof.impl.apiserver.checks import formed
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value, not_found_value, required
 from kubeproof.impl.apiserver.names import LABEL, is_qualified, not_qualified
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
-HUGE_PAGES = "hugepages-"
 STANDARD = ("cpu", "memory", "ephemeral-storage")
-QOS = ("cpu", "memory")
-"""The resources that decide about the quality of service."""
-
-
-def amounts(resources: Object | None, name: str) -> dict[str, Quantity]:
-    """The requests or the limits of a container."""
-    return {resource: parse(value) for resource, value in ((resources or {}).get(name) or {}).items()}
 
 
 def quality_of_service(spec: Object) -> str:

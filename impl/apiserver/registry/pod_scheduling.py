@@ -8,7 +8,7 @@ from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import at_least, between, choice, qualified, unique
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN, is_value, label_problems
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 EFFECTS = ("NoSchedule", "PreferNoSchedule", "NoExecute")
 LABEL_KEYS = {"matchLabelKeys": "In", "mismatchLabelKeys": "NotIn"}

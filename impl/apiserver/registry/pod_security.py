@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from kubeproof.impl.apiserver.checks import between, choice
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.registry import pod_windows
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 SYSCTL = re.compile(r"([a-z0-9]([-_a-z0-9]*[a-z0-9])?[./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?")
 PROFILES = ("Localhost", "RuntimeDefault", "Unconfined")

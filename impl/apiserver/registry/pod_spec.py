@@ -19,7 +19,7 @@ from kubeproof.impl.apiserver.registry import (
     pod_windows,
 )
 from kubeproof.impl.apiserver.registry.pod_containers import PodParts
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 DISABLED = ("schedulingGroup",)
 """Fields that servers drop unless a feature gate is switched on."""

@@ -8,7 +8,7 @@ from kubeproof.impl.apiserver import addresses
 from kubeproof.impl.apiserver.checks import address, at_least, formed, immutable, qualified, unique
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value
 from kubeproof.impl.apiserver.names import SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 OF_SYSTEM = ("PodScheduled", "Ready", "Initialized")
 STATUSES = {"containerStatuses": "containers", "initContainerStatuses": "initContainers", "ephemeralContainerStatuses": ""}

@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.checks import at_least
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import annotation_problems, label_problems
 from kubeproof.impl.apiserver.registry import pod_spec
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 OTHER_COUNTS = ("observedGeneration", "collisionCount", "unavailableReplicas", "terminatingReplicas")
 

@@ -24,8 +24,8 @@ from kubeproof.impl.apiserver.registry.pod_environment import (
     resource_field_problems,
 )
 from kubeproof.impl.apiserver.registry.pod_images import pull_policy
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.registry.volume_sources import descending, without_backsteps
+from kubeproof.impl.apiserver.strategy import Object
 
 SOURCES = (
     "emptyDir", "hostPath", "gitRepo", "gcePersistentDisk", "awsElasticBlockStore", "secret", "nfs", "iscsi", "glusterfs",

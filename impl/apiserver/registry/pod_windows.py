@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from kubeproof.impl.apiserver.checks import formed
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
 from kubeproof.impl.apiserver.names import SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 SPEC_MAX, DOMAIN_MAX = 64 * 1024, 255
 _LABEL = r"[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"

@@ -9,8 +9,7 @@ from kubeproof.impl.apiserver.checks import at_least, immutable
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause
 from kubeproof.impl.apiserver.registry import pod_template
-from kubeproof.impl.apiserver.registry.scale import scale
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("replicas", "fullyLabeledReplicas", "readyReplicas", "availableReplicas")
 
@@ -21,7 +20,7 @@ class ReplicaSetStrategy(Strategy):
     keeps_generation = True
     empty = MappingProxyType({"spec": {"replicas": 0}})
     subresources = ("status",)
-    actions = {"scale": scale}  # noqa: RUF012
+    actions = ("scale",)
 
     def default(self, value: Object) -> None:
         spec = value["spec"]

@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, required
 from kubeproof.impl.apiserver.registry import pod_template
 from kubeproof.impl.apiserver.registry.replica_set import COUNTS, ReplicaSetStrategy
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 
 class ReplicationControllerStrategy(ReplicaSetStrategy):

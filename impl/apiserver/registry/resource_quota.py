@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kubeproof.impl.apiserver import checks
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
 from kubeproof.impl.apiserver.registry import resource_names
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 CONFLICTS = ({"BestEffort", "NotBestEffort"}, {"Terminating", "NotTerminating"})
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist")

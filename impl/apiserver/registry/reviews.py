@@ -1,130 +1,16 @@
-"""Questions about users and what they may do: they are answered and not stored (kubernetes, pkg/registry/authorization)."""
+"""The kinds of questions about users and what they may do (kubernetes, pkg/registry/authorization)."""
 
-from __future__ import annotations
-
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING
-
-from kubeproof.impl.apiserver import tokens
-from kubeproof.impl.apiserver.bodies import object_of
-from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, invalid_value, method_not_allowed
-from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
-from kubeproof.impl.apiserver.storage import Operation
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.strategy import Kind, Strategy
 
 AUTHENTICATION, AUTHORIZATION = "authentication.k8s.io", "authorization.k8s.io"
-ALL = ["*"]
-
-
-def review(server: ApiServer, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:  # noqa: ARG001
-    """Answer a request to a collection of reviews."""
-    if request.method != "POST" or not target.is_collection:
-        raise method_not_allowed()
-    value = object_of(request, target, context)
-    yield from ANSWERS[target.kind.name](value, context)
-    return 201, value
 
 
 class ReviewStrategy(Strategy):
     """Reviews are only sent."""
 
-    actions = {"": review}  # noqa: RUF012
+    actions = ("",)
 
 
-# ---- authentication
-
-
-def _review_token(value: Object, context: Context) -> Operation[None]:
-    token = value["spec"].get("token")
-    if not token:
-        raise bad_request("token is required for TokenReview in authentication")
-    try:
-        user, audiences = yield from tokens.user_of(token, value["spec"].get("audiences") or tokens.AUDIENCES, context)
-        value["status"] = {"authenticated": True, "user": user.shown(), "audiences": audiences}
-    except tokens.InvalidToken as error:
-        value["status"] = {"error": str(error)}
-
-
-def _review_self(value: Object, context: Context) -> Operation[None]:
-    value["metadata"] = {"creationTimestamp": context.now}
-    value["status"] = {"userInfo": context.user.shown()}
-    return
-    yield
-
-
-# ---- authorization: every user may do everything
-
-
-def _review_access(value: Object, context: Context) -> Operation[None]:  # noqa: ARG001
-    if causes := [*_problems(value)]:
-        message = f'.{AUTHORIZATION} "" is invalid: {causes[0].field}: {causes[0].message}'
-        raise ApiError(422, "Invalid", message, group=AUTHORIZATION, causes=causes)
-    value["status"] = {"allowed": True}
-    return
-    yield
-
-
-def _problems(value: Object) -> Iterator[Cause]:
-    """A review is about a user, who is the sender of a SelfSubjectAccessReview, and about one resource or path."""
-    spec, is_local = value["spec"], value["kind"] == "LocalSubjectAccessReview"
-    resource, path = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
-    if resource is not None and path is not None:
-        yield invalid_value("spec.nonResourceAttributes", path, "cannot be specified in combination with resourceAttributes")
-    if resource is None and path is None:
-        message = "exactly one of nonResourceAttributes or resourceAttributes must be specified"
-        yield invalid_value("spec.resourceAttributes", None, message)
-    if value["kind"] != "SelfSubjectAccessReview" and not spec.get("user") and not spec.get("groups"):
-        yield invalid_value("spec.user", "", "at least one of user or group must be specified")
-    for name in ("fieldSelector", "labelSelector"):
-        yield from _selector_problems((resource or {}).get(name), f"spec.resourceAttributes.{name}")
-    metadata = {name: each for name, each in value["metadata"].items() if each and name != "managedFields"}
-    namespace = metadata.pop("namespace", "") if is_local else ""
-    if metadata:
-        yield invalid_value("metadata", metadata, f"must be empty{' except for namespace' if is_local else ''}")
-    if is_local and resource is not None and resource.get("namespace", "") != namespace:
-        yield invalid_value("spec.resourceAttributes.namespace", resource.get("namespace", ""), "must match metadata.namespace")
-    if is_local and path is not None:
-        yield invalid_value("spec.nonResourceAttributes", path, "disallowed on this kind of request")
-
-
-def _selector_problems(selector: Object | None, field: str) -> Iterator[Cause]:
-    if selector is None:
-        return
-    if selector.get("rawSelector") and selector.get("requirements"):
-        message = "may not specified at the same time as requirements"
-        yield invalid_value(f"{field}.rawSelector", selector["rawSelector"], message)
-    if not selector.get("rawSelector") and not selector.get("requirements"):
-        yield Cause(f"{field}.requirements", "FieldValueRequired", "requirements or rawSelector is required")
-
-
-def _review_rules(value: Object, context: Context) -> Operation[None]:  # noqa: ARG001
-    if not value["spec"].get("namespace"):
-        raise bad_request("no namespace on request")
-    value |= {"metadata": {}, "spec": {}}
-    value["status"] = {
-        "resourceRules": [{"verbs": ALL, "apiGroups": ALL, "resources": ALL}],
-        "nonResourceRules": [{"verbs": ALL, "nonResourceURLs": ALL}],
-        "incomplete": False,
-    }
-    return
-    yield
-
-
-Answer = Callable[[Object, "Context"], Operation[None]]
-ANSWERS: dict[str, Answer] = {
-    "LocalSubjectAccessReview": _review_access,
-    "SelfSubjectAccessReview": _review_access,
-    "SelfSubjectReview": _review_self,
-    "SelfSubjectRulesReview": _review_rules,
-    "SubjectAccessReview": _review_access,
-    "TokenReview": _review_token,
-}
-"""They add the status to a review, or raise ApiError."""
 REVIEWS: tuple[Kind, ...] = (
     Kind(AUTHENTICATION, "v1", "SelfSubjectReview", "selfsubjectreviews", ReviewStrategy(), namespaced=False),
     Kind(AUTHENTICATION, "v1", "TokenReview", "tokenreviews", ReviewStrategy(), namespaced=False),

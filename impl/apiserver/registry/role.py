@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.checks import formed
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.names import PATH_SEGMENT, SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 GROUP = "rbac.authorization.k8s.io"
 SUBJECTS = {"ServiceAccount": "", "User": GROUP, "Group": GROUP}

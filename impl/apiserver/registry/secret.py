@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required, too_long
 from kubeproof.impl.apiserver.registry.data import SIZE_MAX, immutable_problems, key_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 SERVICE_ACCOUNT = "kubernetes.io/service-account.name"
 """The annotation with the ServiceAccount that a token is for."""

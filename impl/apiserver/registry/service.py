@@ -11,7 +11,7 @@ from typing import Any
 from kubeproof.impl.apiserver import addresses, checks
 from kubeproof.impl.apiserver.errors import Cause, duplicate, forbidden_field, invalid_value, required
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN, label_problems
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 PROTOCOLS = ("SCTP", "TCP", "UDP")
 TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from kubeproof.impl.apiserver.registry.service_account_token import request_token
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 
 class ServiceAccountStrategy(Strategy):
     """Of references to secrets only the names are kept."""
 
     returns_deleted = True
-    actions = {"token": request_token}  # noqa: RUF012
+    actions = ("token",)
 
     def prepare_for_create(self, value: Object) -> None:
         if value.get("secrets"):

@@ -10,8 +10,7 @@ from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported
 from kubeproof.impl.apiserver.names import LABEL
 from kubeproof.impl.apiserver.registry import persistent_volume_claim, pod_template
-from kubeproof.impl.apiserver.registry.scale import scale
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("replicas", "readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas")
 CHANGEABLE = (
@@ -33,7 +32,7 @@ class StatefulSetStrategy(Strategy):
     keeps_generation = True
     empty = MappingProxyType({"spec": {"replicas": 0}})
     subresources = ("status",)
-    actions = {"scale": scale}  # noqa: RUF012
+    actions = ("scale",)
 
     def default(self, value: Object) -> None:
         spec = value["spec"]

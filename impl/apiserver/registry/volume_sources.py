@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.checks import between, formed, named
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required, too_long
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 Rule = Callable[[Object, str, bool], Iterator[Cause]]
 """Finds problems with a source at a path. The last argument is true for PersistentVolumes, and false for volumes of pods."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
+from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.tables import (
     api_services,
     autoscaling,

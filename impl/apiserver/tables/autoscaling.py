@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, NONE, UNKNOWN, UNSET, Column, Layout, at, field, shortened
 
 SOURCES = {

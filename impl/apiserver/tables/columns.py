@@ -7,7 +7,7 @@ from datetime import datetime
 from math import inf
 from typing import Any, NamedTuple
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 Cell = Callable[[Object, str], Any]
 """The text or number of an object at a time, which is written as metadata has it."""

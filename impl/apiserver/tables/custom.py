@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from kubeproof.impl.apiserver.json_paths import found_at
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import NAME, Cell, Column, Layout, between
 
 AGE: Object = {"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"}

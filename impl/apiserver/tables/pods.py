@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, NONE, Column, Layout, at, between, text, wide
 
 CONDITIONS = {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import (
     AGE,
     NAME,

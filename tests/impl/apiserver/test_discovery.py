@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.impl.apiserver.discovery import Discovery
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.apiserver.strategy import Kind
 from tests.impl.apiserver.client import Client
 
 AGGREGATED = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json"}

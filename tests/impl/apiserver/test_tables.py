@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.apiserver.registry.kinds import KINDS
-from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.apiserver.strategy import Kind
 from kubeproof.impl.apiserver.tables import LAYOUTS, table
 from kubeproof.impl.apiserver.tables.columns import duration
 

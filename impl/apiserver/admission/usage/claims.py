@@ -7,7 +7,7 @@ from kubeproof.impl.apiserver.admission.usage.scopes import selects
 from kubeproof.impl.apiserver.amounts import ONE, Amounts, parsed
 from kubeproof.impl.apiserver.context import Write
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 CLAIMS, STORAGE = "persistentvolumeclaims", "requests.storage"
 OF_CLASS = ".storageclass.storage.k8s.io/"

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from kubeproof.impl.apiserver.amounts import ONE, Amounts
 from kubeproof.impl.apiserver.context import Write
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 SHORT = ("configmaps", "replicationcontrollers", "resourcequotas", "secrets")
 """Resources that quotas also name without `count/`."""

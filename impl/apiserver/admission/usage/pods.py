@@ -6,11 +6,11 @@ from collections.abc import Collection
 
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.admission.usage.scopes import selects
-from kubeproof.impl.apiserver.amounts import ONE, Amounts, of_pod, parsed, plus
+from kubeproof.impl.apiserver.amounts import HUGE_PAGES, ONE, QOS, Amounts, amounts, of_pod, parsed, plus
 from kubeproof.impl.apiserver.context import Write
 from kubeproof.impl.apiserver.metadata import later
-from kubeproof.impl.apiserver.registry.pod_resources import HUGE_PAGES, QOS, STANDARD, amounts, containers, quality_of_service
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.registry.pod_resources import STANDARD, containers, quality_of_service
+from kubeproof.impl.apiserver.strategy import Object
 
 REQUESTS, LIMITS = "requests.", "limits."
 REQUIRED = frozenset({*QOS, *(kind + name for kind in (REQUESTS, LIMITS) for name in QOS)})

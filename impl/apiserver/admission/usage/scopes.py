@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
+from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.selectors import Requirement
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
+from kubeproof.impl.apiserver.strategy import Object
 
 
 def selects(scope: Object, name: str | None) -> bool:

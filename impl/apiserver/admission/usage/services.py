@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.amounts import ONE, ZERO, Amounts, number
 from kubeproof.impl.apiserver.context import Write
-from kubeproof.impl.apiserver.registry.strategy import Object
+from kubeproof.impl.apiserver.strategy import Object
 
 
 class ServiceUsage(ObjectUsage):

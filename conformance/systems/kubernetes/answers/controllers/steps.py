@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
 )
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, Object
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.apiserver.registry.strategy import Kind
+from kubeproof.impl.apiserver.strategy import Kind
 from kubeproof.impl.client.conditions import Condition, with_conditions
 from kubeproof.impl.client.requests import NODES, PODS, Resource, create, get
 from kubeproof.impl.client.times import timestamp

@@ -5,23 +5,20 @@ The reference runs no containers: their logs are empty, and nothing can be execu
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, method_not_allowed
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Object
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import read
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.server import ApiServer
 
 CONTAINERS = ("initContainers", "containers", "ephemeralContainers")
 
 
-def log(_server: ApiServer, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
+def log(_admission: Admission, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
     """Answer a request to /log with a text. A pod without a node has none."""
     if request.method != "GET":
         raise method_not_allowed()
@@ -30,7 +27,7 @@ def log(_server: ApiServer, target: Target, request: Request, _context: Context)
     return (200, "") if pod["spec"].get("nodeName") else (204, None)
 
 
-def stream(_server: ApiServer, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
+def stream(_admission: Admission, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
     """Reject a request to /attach, /exec or /portforward."""
     if request.method not in ("GET", "POST"):
         raise method_not_allowed()

@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from kubeproof.impl.apiserver import storage, tokens
+from kubeproof.impl.apiserver.actions.subresources import admitted
 from kubeproof.impl.apiserver.bodies import object_of
+from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, invalid_value, method_not_allowed
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.metadata import later
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, Strategy
-from kubeproof.impl.apiserver.registry.subresources import admitted
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 from kubeproof.impl.apiserver.writes import read
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.server import ApiServer
 
 HOUR = 3600
 LEAST, MOST = 600, 2**32
@@ -36,12 +31,12 @@ class TokenRequestStrategy(Strategy):
 TOKEN_REQUEST = Kind("authentication.k8s.io", "v1", "TokenRequest", "tokenrequests", TokenRequestStrategy())
 
 
-def request_token(server: ApiServer, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
+def request_token(admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
     """Answer a request to /token."""
     if request.method != "POST":
         raise method_not_allowed()
     wanted = object_of(request, Target(TOKEN_REQUEST, target.namespace), context)
-    yield from admitted(server, target, wanted, context)
+    yield from admitted(admission, target, wanted, context)
     metadata, spec = wanted["metadata"], wanted["spec"]
     if (metadata.get("name") or target.name) != target.name:
         cause = invalid_value("metadata.name", metadata["name"], "must match the service account name if specified")

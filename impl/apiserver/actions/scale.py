@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from copy import deepcopy
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kubeproof.impl.apiserver import label_selectors, representation
+from kubeproof.impl.apiserver.actions.subresources import body_of
 from kubeproof.impl.apiserver.bodies import content_type, named, parsed, patched_object
 from kubeproof.impl.apiserver.checks import at_least
+from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.errors import ApiError, internal_error, method_not_allowed
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.managed_fields.field_sets import FieldSet
@@ -17,23 +19,18 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.patches import patched_by
 from kubeproof.impl.apiserver.patches.server_side_apply import applied
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object, ScaledFields
-from kubeproof.impl.apiserver.registry.subresources import body_of
 from kubeproof.impl.apiserver.schema import load, text_of
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Kind, Object, ScaledFields
 from kubeproof.impl.apiserver.write_options import APPLY_PATCH
 from kubeproof.impl.apiserver.writes import read, update
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.server import ApiServer
 
 SCALE = Kind("autoscaling", "v1", "Scale", "scales")
 SHOWN = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
 """The metadata of a workload that its scale has, too."""
 
 
-def scale(server: ApiServer, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
+def scale(admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
     """Answer a request to /scale."""
     fields = target.kind.strategy.scaled_fields
     if request.method == "GET":
@@ -63,7 +60,7 @@ def scale(server: ApiServer, target: Target, request: Request, context: Context)
         metadata = metadata | {"resourceVersion": version or metadata["resourceVersion"], "managedFields": entries}
         return _with(old, fields.wanted.split("."), replicas) | {"metadata": metadata}
 
-    return 200, scale_of((yield from update(target, scaled, server.admission, context, verb="apply")), fields)
+    return 200, scale_of((yield from update(target, scaled, admission, context, verb="apply")), fields)
 
 
 def _patched(request: Request, target: Target, shown: Object, context: Context) -> Object:

@@ -6,25 +6,16 @@ them in place. Order of a creation: decode, `default`, `stored`, admission, `pre
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from kubeproof.impl.apiserver.errors import Cause
 from kubeproof.impl.apiserver.names import SUBDOMAIN, NameFormat
 
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.messages import Request
-    from kubeproof.impl.apiserver.paths import Target
-    from kubeproof.impl.apiserver.server import ApiServer
-    from kubeproof.impl.apiserver.storage import Operation
-
 Object = dict[str, Any]
 METADATA = ("annotations", "finalizers", "labels", "ownerReferences")
 """The fields of metadata that clients set after the creation."""
-Action = Callable[["ApiServer", "Target", "Request", "Context"], "Operation[tuple[int, Object]]"]
-"""Answers a request to a subresource with an HTTP status and an object. Raises ApiError."""
 
 
 class ScaledFields(NamedTuple):
@@ -49,8 +40,8 @@ class Strategy:
     """The fields of metadata that a write to /status does not change."""
     subresources: tuple[str, ...] = ()
     """Those that read and write a part of the object, such as status."""
-    actions: Mapping[str, Action] = MappingProxyType({})
-    """Subresources that do something else, such as scale, binding and eviction."""
+    actions: tuple[str, ...] = ()
+    """Subresources that do something else, such as scale and eviction; "" if the kind is not stored. See actions/."""
     scaled_fields: ScaledFields = ScaledFields()
     """Fields that /scale reads and writes, if the kind has it."""
     selectable: tuple[str, ...] = ()

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from kubeproof.impl.apiserver import label_selectors, storage
+from kubeproof.impl.apiserver.actions.subresources import CREATED, admitted
 from kubeproof.impl.apiserver.bodies import object_of
+from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.delete_options import DeleteOptions
 from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, method_not_allowed
@@ -14,14 +15,9 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.pod_conditions import set_condition
 from kubeproof.impl.apiserver.registry.pod_disruption_budget import POD_DISRUPTION_BUDGET, set_allowance
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
-from kubeproof.impl.apiserver.registry.subresources import CREATED, admitted
 from kubeproof.impl.apiserver.storage import ListOptions, Operation, PreconditionFailed
+from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.writes import read
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.context import Context
-    from kubeproof.impl.apiserver.server import ApiServer
 
 EVICTED = {
     "type": "DisruptionTarget",
@@ -36,14 +32,14 @@ WAITING_MAX = 2000
 """As many evictions may wait for the controller to notice them."""
 
 
-def evict(server: ApiServer, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
+def evict(admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
     """Answer a request to /eviction."""
     if request.method != "POST":
         raise method_not_allowed()
     eviction = object_of(request, Target(EVICTION, target.namespace), context, same_versions=["policy/v1beta1"])
     if eviction["metadata"].get("name") != target.name:
         raise bad_request("name in URL does not match name in Eviction object")
-    yield from admitted(server, target, eviction, context)
+    yield from admitted(admission, target, eviction, context)
     options = DeleteOptions.of(eviction.get("deleteOptions") or {})
     options = options._replace(dry_run=context.dry_run or options.dry_run)
     context = replace(context, dry_run=options.dry_run)
@@ -54,7 +50,7 @@ def evict(server: ApiServer, target: Target, request: Request, context: Context)
         pod = yield from _announce(target, options, context.now)
         if options.resource_version is not None:
             options = options._replace(resource_version=pod["metadata"]["resourceVersion"])
-    yield from delete(target, options, server.admission, context)
+    yield from delete(target, options, admission, context)
     return 201, CREATED
 
 

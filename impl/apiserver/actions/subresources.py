@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from kubeproof.impl.apiserver.bodies import object_of
-from kubeproof.impl.apiserver.context import Context, Write
+from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry.strategy import Kind, Object
 from kubeproof.impl.apiserver.storage import Operation
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.strategy import Kind, Object
 
 CREATED: Object = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}
 """The answer to a request that has changed another object."""
 
 
-def admitted(server: ApiServer, target: Target, value: Object, context: Context) -> Operation[None]:
+def admitted(admission: Admission, target: Target, value: Object, context: Context) -> Operation[None]:
     """Let the admission plugins see what is sent to a subresource. Raises ApiError."""
-    yield from server.admission.admit(Write(target, value, None), context)
+    yield from admission.admit(Write(target, value, None), context)
 
 
 def body_of(request: Request, target: Target, kind: Kind, context: Context) -> Object:
