@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-slow test-others test-fast test-lowest test-ray check benchmark lock clean
+.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-ray check benchmark lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -38,9 +38,9 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof explore --group full
 	$(RUN) kubeproof bugs
 
-# Long tests: each folder has a pytest of its own. Four run at a time, the longest first: some wait for servers.
-LONG := tests/test_documentation.py tests/impl $(addprefix tests/conformance/,nodes systems/raft explore record scenarios systems/election \
-	systems/etcd systems/store systems/backup systems/lease systems/watch)
+# The parts of a test run: whatever has tests directly in tests/, tests/conformance/ or tests/conformance/systems/.
+# Each has a pytest of its own. Four run at a time, since some wait for servers.
+PARTS := $(shell find tests -name 'test_*.py' | grep -oE '^tests/(conformance/(systems/)?)?[^/]+' | sort -ru)
 
 FOUR_AT_A_TIME := $(MAKE) --no-print-directory -k -j 4 --output-sync=target
 
@@ -50,37 +50,29 @@ compiled: setup
 	$(RUN) tests.loaded_commands
 
 test: setup  ## run the tests
-	@$(FOUR_AT_A_TIME) test-others $(LONG)
+	@$(FOUR_AT_A_TIME) $(PARTS)
 
 ci: setup  ## run all checks and tests, as continuous integration does
-	@$(FOUR_AT_A_TIME) test-others test-lowest test-ray check $(LONG) verify
+	@$(FOUR_AT_A_TIME) check $(PARTS) test-lowest test-ray verify
 
-.PHONY: $(LONG)
-$(LONG): adapters compiled
-	$(RUN) pytest -q $@
+# pytest exits with 5 if all tests of a part are marked slow.
+.PHONY: $(PARTS)
+$(PARTS): adapters compiled
+	$(RUN) pytest -q $@ || [ $$? = 5 ]
 
 test-slow: setup adapters  ## run more cases of what other tests cover (hours)
 	$(RUN) pytest -q -m slow
 
-test-others: compiled
-	$(RUN) pytest -q tests $(LONG:%=--ignore=%)
-
-# Quick tests of every package. Left out are the search for bugs, refinement, proofs of whole specifications, random walks,
-# third-party implementations, real servers, the models of backups and members of etcd, and the examples of the docs.
-FAST := tests/test_import_rule.py $(addprefix tests/models/test_,alternation.py initial.py language.py) \
-	$(addprefix tests/impl/,raft sim cluster/test_member.py election/test_elector.py etcd/test_server.py store/test_transactions.py client) \
-	$(addprefix tests/conformance/,check run explore/test_progress.py nodes/test_protocol.py proofs/test_pages.py serve/test_control_plane.py \
-	record/test_output.py refinement/test_judge.py scenarios/test_recorded.py systems/examples systems/store/test_check_answers.py \
-	systems/raft/interaction/test_datadriven.py systems/raft/simulation/test_determinism.py) \
-	$(foreach name,election lease store watch,tests/conformance/systems/$(name)/test_$(name)_model.py) \
-	--deselect=tests/conformance/systems/election/test_election_model.py::test_relative_versions_make_the_same_states_as_real_ones
+# Only files and folders that have the marker are collected: others take time to import, or need the extras.
+MARKED_FAST := $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.mark.fast tests | sort))
+FAST := -m 'fast and not long and not slow' $(MARKED_FAST)
 
 test-fast: setup  ## run the quick tests of every package
 	$(RUN) pytest -q $(FAST)
 
 LOWEST := .venv/lowest
 
-# Left out are tests of code that uses no dependency.
+# impl/ uses no dependency.
 test-lowest: setup  ## run the quick tests with the lowest admitted versions of the dependencies
 	$(PYTHON) -m venv $(LOWEST)
 	$(PYTHON) -c 'import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["project"]["dependencies"], sep="\n")' \
@@ -88,8 +80,7 @@ test-lowest: setup  ## run the quick tests with the lowest admitted versions of 
 	grep -oE '^(hypothesis|jsonschema|pytest)==[^ ]+' requirements.txt >> $(LOWEST)/requirements.txt
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-compile -r $(LOWEST)/requirements.txt
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps -e .
-	$(LOWEST)/bin/python -m pytest -q $(filter-out tests/impl/% tests/test_import_rule.py tests/conformance/systems/raft/% \
-		tests/conformance/systems/%_model.py,$(FAST))
+	$(LOWEST)/bin/python -m pytest -q $(filter-out tests/impl/%,$(FAST))
 
 .venv/ray: requirements-ray.txt | setup
 	rm -rf $@

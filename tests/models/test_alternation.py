@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubeproof.models.logic import Element, Formula, Specification, exists, forall, ite
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.obligations import Obligation
+
+pytestmark = pytest.mark.fast
 
 
 class A(Element):

@@ -12,6 +12,8 @@ from kubeproof.models.logic.satisfiable import run
 from kubeproof.models.logic.structures import Structure
 from tests.models.lock import build
 
+pytestmark = pytest.mark.fast
+
 
 def what_never_changes(state: Structure) -> Structure:
     relations = {each: tuples for each, tuples in state.true.items() if each.rigid}

@@ -13,6 +13,8 @@ from kubeproof.models.logic.specification import Axiom, Script, Specification
 from kubeproof.models.logic.text import text
 from tests.models.lock import Member, Turn, build
 
+pytestmark = pytest.mark.fast
+
 m, n, t = Variable("m", Member), Variable("n", Member), Variable("t", Turn)
 
 

@@ -12,6 +12,8 @@ from kubeproof.conformance.explore.progress import line, progress_line
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.examples import two_phase_commit
 
+pytestmark = pytest.mark.fast
+
 
 class Terminal(io.StringIO):
     def isatty(self) -> bool:

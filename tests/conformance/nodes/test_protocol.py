@@ -18,6 +18,8 @@ from kubeproof.conformance.nodes.protocol import STORED, formatted, schema
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.nodes.programs import MENDED, MY_RAFT, cluster, edited
 
+pytestmark = pytest.mark.fast
+
 PAGE = MY_RAFT.parents[1] / "node-protocol.md"
 SCHEMA: dict[str, Any] = json.decode(STORED.read_bytes())
 LINE = Draft202012Validator(SCHEMA)

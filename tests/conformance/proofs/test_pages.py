@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubeproof.conformance.proofs.pages import FOLDER, index, page, pages
 from kubeproof.models.logic import Element, Formula, Specification, forall
 from kubeproof.models.logic.obligations import all_names
 from tests.models.lock import build
+
+pytestmark = pytest.mark.fast
 
 
 def test_the_pages_are_current() -> None:

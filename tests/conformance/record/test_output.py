@@ -11,6 +11,8 @@ import pytest
 
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 
+pytestmark = pytest.mark.fast
+
 
 def test_an_earlier_recording_stays_until_the_first_line(tmp_path: Path) -> None:
     out = tmp_path / "out"

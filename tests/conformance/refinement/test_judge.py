@@ -12,6 +12,8 @@ from kubeproof.conformance.refinement.scope import Scope
 from kubeproof.models import election, membership
 from kubeproof.models.logic.structures import Indexed, Open
 
+pytestmark = pytest.mark.fast
+
 MEMBERS, TERMS = (1, 2), (0, 1, 2)
 PLACES = [dict(zip(places, at, strict=True)) for places in ((), (0,), (1,), (0, 1)) for at in product(*[MEMBERS] * len(places))]
 

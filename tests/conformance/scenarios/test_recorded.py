@@ -17,6 +17,8 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario, checked
 
+pytestmark = pytest.mark.fast
+
 
 def random_way(model: Model, seed: int, steps: int) -> recorded.Way:
     draw, state = random.Random(seed), first_state(model)

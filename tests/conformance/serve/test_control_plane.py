@@ -14,6 +14,8 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.impl.apiserver.messages import Request
 from tests.conformance.serve.cluster import DEPLOYMENTS, MERGE, PODS, Cluster, shown
 
+pytestmark = pytest.mark.fast
+
 REPLICA_SETS = "/apis/apps/v1/namespaces/default/replicasets"
 
 

@@ -12,6 +12,8 @@ from kubeproof.impl.cluster.settings import Settings
 from kubeproof.impl.raft.types import Message, MessageType
 from kubeproof.impl.sim.world import World
 
+pytestmark = pytest.mark.fast
+
 THREE = (1, 2, 3)
 
 

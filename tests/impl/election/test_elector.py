@@ -27,6 +27,8 @@ from kubeproof.impl.election import (
 )
 from tests.impl.election.world import CANCELLED, NEW_LEADER, STARTED, STOPPED, World
 
+pytestmark = pytest.mark.fast
+
 LEASE, DEADLINE, RETRY = 10, 5, 2
 """Lease duration, renew deadline and retry period of most tests, in ticks. The longest sleep to acquire is 4."""
 

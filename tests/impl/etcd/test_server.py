@@ -47,6 +47,8 @@ from kubeproof.impl.store.requests import (
 )
 from tests.impl.etcd.cluster import Any, Cluster
 
+pytestmark = pytest.mark.fast
+
 PUT = PutRequest(b"a", b"1")
 
 

@@ -38,6 +38,8 @@ from kubeproof.impl.store.requests import (
 )
 from kubeproof.impl.store.sizes import entry_bytes, is_too_large
 
+pytestmark = pytest.mark.fast
+
 A, B = PutRequest(b"a", b"1"), PutRequest(b"b", b"2")
 DELETE_ALL = DeleteRangeRequest(b"a", b"\x00")
 

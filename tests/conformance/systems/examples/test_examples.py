@@ -13,6 +13,8 @@ from kubeproof.conformance.explore.system import Event, Model, Network, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.examples import register, two_phase_commit
 
+pytestmark = pytest.mark.fast
+
 
 def explored(model: Model) -> Exploration:
     exploration = Exploration(model, Limits())

@@ -31,6 +31,8 @@ from kubeproof.impl.store.requests import (
 )
 from kubeproof.impl.store.watch_group import Group
 
+pytestmark = pytest.mark.fast
+
 CLIENT = 1
 OPTIONS = Options(watch=WatchOptions(channel_limit=1, batch_revisions=1, watchers_per_sync=1))
 MEMBER = WatchedMember(MemberComponent(OPTIONS, 0, 2))

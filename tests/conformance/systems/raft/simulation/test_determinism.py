@@ -13,6 +13,8 @@ import pytest
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 
+pytestmark = pytest.mark.fast
+
 PROGRAM = """
 import sys
 from kubeproof.conformance.systems.raft.simulation import simulate
