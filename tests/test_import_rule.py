@@ -148,11 +148,16 @@ def wrong_ways(folders: Mapping[str, set[str]]) -> list[str]:
             broken += [f"{folder} -> {each}" for each in sorted(imported & ABOVE_SUBJECTS)]
         elif folder == "library" and "cli" in imported:
             broken.append("library -> cli")
+    return broken + circles(folders)
+
+
+def circles(arrows: Mapping[str, set[str]]) -> list[str]:
+    """A circle, if there is one."""
     try:
-        TopologicalSorter(folders).prepare()
+        TopologicalSorter(arrows).prepare()
     except CycleError as error:
-        broken.append(f"a circle: {' -> '.join(reversed(error.args[1]))}")
-    return broken
+        return [f"a circle: {' -> '.join(reversed(error.args[1]))}"]
+    return []
 
 
 def test_folders_depend_on_each_other_one_way() -> None:
@@ -179,3 +184,46 @@ def test_wrong_ways_are_found(module: str, source: str, broken: list[str]) -> No
     others = [("kubeproof.conformance.check.check", "from kubeproof.conformance.nodes import catalogue")]
     found = wrong_ways(dependencies([(f"kubeproof.conformance.{module}", source), *others]))
     assert [each.partition(":")[0] for each in found] == broken
+
+
+# ---- the modules of a package
+
+WITHOUT_CIRCLES = ("conformance/explore",)
+
+
+def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
+    """The modules that each of these imports, of modules by name with their texts. Imports in functions and for types count."""
+    found: dict[str, set[str]] = {module: set() for module in modules}
+    for module, source in modules.items():
+        for node in ast.walk(ast.parse(source)):
+            if isinstance(node, ast.Import):
+                found[module] |= {alias.name for alias in node.names}
+            elif isinstance(node, ast.ImportFrom):
+                assert not node.level, f"{module} has a relative import"
+                inside = [f"{node.module}.{alias.name}" for alias in node.names]
+                found[module] |= {name if name in modules else str(node.module) for name in inside}
+    return {module: imported & modules.keys() for module, imported in found.items()}
+
+
+@pytest.mark.parametrize("package", WITHOUT_CIRCLES)
+def test_modules_depend_on_each_other_one_way(package: str) -> None:
+    files = {file.relative_to(ROOT).with_suffix(""): file.read_text() for file in sorted((ROOT / package).rglob("*.py"))}
+    imports = imports_among({".".join(("kubeproof", *file.parts)).removesuffix(".__init__"): files[file] for file in files})
+    assert any(imports.values())
+    assert not circles(imports)
+
+
+@pytest.mark.parametrize(
+    ("source", "is_circle"),
+    [
+        ("from p.a import A", True),
+        ("from p import a", True),
+        ("from p import A", True),
+        ("def f():\n    import p.a", True),
+        ("if TYPE_CHECKING:\n    from p.a import A", True),
+        ("from p import c", False),
+    ],
+)
+def test_circles_of_modules_are_found(source: str, is_circle: bool) -> None:
+    modules = {"p": "from p.a import A", "p.a": "from p.b import B", "p.b": source, "p.c": ""}
+    assert bool(circles(imports_among(modules))) is is_circle

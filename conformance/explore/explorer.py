@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore import compiled, liveness
 from kubeproof.conformance.explore.budgets import BudgetTable
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Fingerprints, Ints, Numbers
 from kubeproof.conformance.explore.frontier import PIECE, Chunks, Frontier, Store
@@ -135,10 +135,8 @@ class Exploration:
 
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
-        from kubeproof.conformance.explore.liveness import judge  # it imports this module
-
         self.search()
-        judge(self, self._limits)
+        liveness.judge(self, self._limits)
 
     def search(self) -> None:
         """Visit every state, and check `always`, `sometimes` and `may_end`, but neither `recoverable` nor `eventually`.

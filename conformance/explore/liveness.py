@@ -12,9 +12,9 @@ import numpy as np
 
 from kubeproof.conformance.explore import compiled
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
-from kubeproof.conformance.explore.counterexample import Way, way_along, way_to
-from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.fairness import Marks, classes_of, duties, fair_component, is_fair, round_trip
+from kubeproof.conformance.explore.graph import Graph, Way, way_along, way_to
+from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.system import Eventually, Recoverable
 from kubeproof.conformance.run.limits import Limits
 
@@ -37,7 +37,7 @@ class NotReached(Broken):
         self.lasso = lasso
 
 
-def judge(exploration: Exploration, limits: Limits) -> None:
+def judge(exploration: Graph, limits: Limits) -> None:
     """Check `recoverable` and `eventually` once all states are known. Raises NotReached or LimitReached."""
     for possible in exploration.model.recoverable:
         limits.check()
@@ -49,7 +49,7 @@ def judge(exploration: Exploration, limits: Limits) -> None:
             raise NotReached(certain, lasso)
 
 
-def unrecoverable(exploration: Exploration, wanted: Recoverable) -> Way | None:
+def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
     """A shortest path to a state from which the goal is unreachable; None if there is none."""
     source, target, via = exploration.edges
     steps = exploration.steps
@@ -60,7 +60,7 @@ def unrecoverable(exploration: Exploration, wanted: Recoverable) -> Way | None:
     return way_to(exploration, int(np.argmax(stuck))) if stuck.any() else None
 
 
-def never(exploration: Exploration, wanted: Eventually) -> Lasso | None:
+def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
     """A fair run that never reaches the goal; None if there is none."""
     if exploration.model.symmetry is not None:
         raise ValueError("fair runs are looked for among all states, not only among one of each orbit")
@@ -86,7 +86,7 @@ def never(exploration: Exploration, wanted: Eventually) -> Lasso | None:
     return lasso
 
 
-def marks(exploration: Exploration, holds: Callable[..., bool]) -> Marks:
+def marks(exploration: Graph, holds: Callable[..., bool]) -> Marks:
     """For each numbered state, whether `holds` is true of its local states."""
     assert exploration.stored is not None
     locals_ = np.ascontiguousarray(exploration.stored.rows[:, : len(exploration.model.component_names)])
@@ -98,7 +98,7 @@ def marks(exploration: Exploration, holds: Callable[..., bool]) -> Marks:
     return marked
 
 
-def _way_within(exploration: Exploration, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int) -> Way:
+def _way_within(exploration: Graph, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int) -> Way:
     """A path to `state` that includes a state in which `when` holds, and does not reach the goal from there on."""
     begin = np.flatnonzero(marks(exploration, wanted.when) & inside)
     goal = np.zeros_like(inside)

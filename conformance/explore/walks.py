@@ -15,7 +15,7 @@ from itertools import combinations
 from random import Random
 from typing import NamedTuple
 
-from kubeproof.conformance.explore.counterexample import Way
+from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.interning import Interned, Remembered
 from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, first_state, is_inside, moves, take
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Property, Step, System
