@@ -6,41 +6,41 @@ from fractions import Fraction
 
 import click
 
+from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import report_options
 from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
-SECONDS = click.IntRange(min=1, max=600)
-
 
 @click.command()
-@click.option("--lease", type=SECONDS, metavar="S", default=15, show_default=True, help="--leader-elect-lease-duration")
-@click.option("--renew", type=SECONDS, metavar="S", default=10, show_default=True, help="--leader-elect-renew-deadline")
-@click.option("--retry", type=SECONDS, metavar="S", default=2, show_default=True, help="--leader-elect-retry-period")
+@click.option("--lease", type=Duration(), default="15s", show_default=True, help="--leader-elect-lease-duration")
+@click.option("--renew", type=Duration(), default="10s", show_default=True, help="--leader-elect-renew-deadline")
+@click.option("--retry", type=Duration(), default="2s", show_default=True, help="--leader-elect-retry-period")
 @click.option("--clock-ratio", metavar="R", default="1", show_default=True, help="Rate of the fastest clock to the slowest: 1.01")
 @click.option("--releases", is_flag=True, help="The leader releases its lease when it ends, as kube-scheduler does.")
 @report_options
-def failover_time(lease: int, renew: int, retry: int, clock_ratio: str, releases: bool, report: Report) -> int:
+def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, releases: bool, report: Report) -> int:
     """Time without a leader after each kind of failure, for the timing of your control plane.
 
-    It is `violated` if this timing allows two leaders. After a pause no timing prevents that.
+    It is `violated` if this timing allows two leaders. After a pause no timing prevents that. Durations are written as for
+    Kubernetes (15s, 500ms, 1m30s), or in seconds.
 
     \b
     Examples:
-      kubeproof failover-time --lease 15 --renew 10 --retry 2
+      kubeproof failover-time --lease 15s --renew 10s --retry 2s
       kubeproof failover-time --lease 137 --renew 107 --retry 26 --clock-ratio 1.01
     """
-    from kubeproof.conformance.systems.election.failover_time import failures
-    from kubeproof.impl.election.options import Options
+    from kubeproof.conformance.systems.election.failover_time import Timing, failures, outage_survived
 
     def judge(subject: str, _limits: Limits) -> Result:
         try:
-            options = Options(lease_duration=lease, renew_deadline=renew, retry_period=retry, release_on_cancel=releases)
+            timing = Timing(lease, renew, retry, releases)
         except ValueError as error:
             raise InvalidInput("timing", None, str(error)) from error
-        found = [*failures(options, _ratio(clock_ratio))]
+        ratio = _ratio(clock_ratio)
+        found = [*failures(timing, ratio)]
         unsafe = [each.name for each in found if each.together is not None and each.name != "pause"]
         rows = {
             each.name: {"first": float(each.alone.first), "last": float(each.alone.last), "together": _number(each.together)}
@@ -48,9 +48,10 @@ def failover_time(lease: int, renew: int, retry: int, clock_ratio: str, releases
         }
         message = f"two may lead after: {', '.join(unsafe)}" if unsafe else "only after a pause two may lead"
         verdict = Verdict.VIOLATED if unsafe else Verdict.HOLDS
-        return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details={"failures": rows})
+        details: dict[str, object] = {"failures": rows, "outage_survived": float(outage_survived(timing, ratio))}
+        return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)
 
-    return report.judge("timing", [f"{lease}/{renew}/{retry} s"], judge, _lines)
+    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], judge, _lines)
 
 
 def _ratio(text: str) -> Fraction:
@@ -77,4 +78,5 @@ def _lines(result: Result) -> list[str]:
         together = "no" if times["together"] is None else f"for up to {times['together']:g} s"
         alone = f"{times['first']:g} to {times['last']:g} s"
         table.append(row(*zip((name, alone, together), widths, strict=True)))
+    table.append(f"the leader survives an outage of the API server that is shorter than {result.details['outage_survived']:g} s")
     return [*lines_for_people(result), *[f"          {line}" for line in table]]

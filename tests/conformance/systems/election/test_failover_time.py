@@ -1,13 +1,54 @@
-"""Times without a leader, compared with the formula of the elector's options and with times that were measured."""
+"""Times without a leader, compared with the elector of impl/election and with times that were measured."""
 
 from __future__ import annotations
 
+import json
+import subprocess
+import sys
 from fractions import Fraction
 
+import click
 import pytest
 
-from kubeproof.conformance.systems.election.failover_time import failures
+from kubeproof.conformance.cli.durations import Duration
+from kubeproof.conformance.systems.election.failover_time import Timing, cut_off, failures, outage_survived, takeover
 from kubeproof.impl.election.options import Options
+from tests.conformance.systems.election import elector_times
+
+TICK = Fraction(1, 5)
+"""With retry periods of whole seconds, the longest sleep of a candidate is a whole number of such ticks."""
+TIMINGS = [(15, 10, 2), (5, 3, 1), (3, 2, 1), (11, 10, 3), (8, 7, 3)]
+
+
+def in_ticks(lease: int, renew: int, retry: int, releases: bool = False) -> Options:
+    return Options(lease_duration=5 * lease, renew_deadline=5 * renew, retry_period=5 * retry, release_on_cancel=releases)
+
+
+@pytest.mark.parametrize("seconds", TIMINGS)
+@pytest.mark.parametrize("releases", [False, True])
+def test_the_elector_takes_these_times(seconds: tuple[int, int, int], releases: bool) -> None:
+    """The longest sleeps start just after a write and just before the expiry, which for the elector is a tick."""
+    timing, options = Timing(*map(Fraction, seconds), releases), in_ticks(*seconds, releases)
+    found = {each.name: each for each in failures(timing)}
+    first, last = elector_times.takeover(options)
+    assert takeover(timing) == (first * TICK, (last + 1) * TICK)
+    assert found["release"].alone == tuple(each * TICK for each in elector_times.takeover(options, holder=""))
+    assert cut_off(timing) == tuple(each * TICK for each in elector_times.cut_off(options))
+    assert found["pause"].together == elector_times.resumed(options)[1] * TICK
+
+
+@pytest.mark.parametrize("seconds", TIMINGS)
+def test_the_elector_survives_every_shorter_outage_and_no_other(seconds: tuple[int, int, int]) -> None:
+    options = in_ticks(*seconds)
+    taken = elector_times.takeover(options)[0]
+
+    def survives(ticks: int) -> bool:
+        starts = range(1, options.retry_period + 1)
+        renewals = [elector_times.renewed_after(options, range(start, start + ticks + 1)) for start in starts]
+        return all(each is not None and each < taken for each in renewals)
+
+    longest = int(outage_survived(Timing(*map(Fraction, seconds))) / TICK)
+    assert (survives(longest - 1), survives(longest)) == (True, False)
 
 
 @pytest.mark.parametrize("ratio", [Fraction(1), Fraction(3, 2), Fraction(2)])
@@ -21,18 +62,40 @@ def test_a_partition_permits_two_leaders_exactly_if_the_timing_is_not_safe(
         ratio * Options(lease_duration=40, renew_deadline=renew, retry_period=retry, release_on_cancel=releases).guarded_ticks_max
     )
     for lease in (int(longest), int(longest) + 1):
-        options = Options(lease_duration=lease, renew_deadline=renew, retry_period=retry, release_on_cancel=releases)
-        found = {each.name: each for each in failures(options, ratio)}
+        found = {each.name: each for each in failures(Timing(*map(Fraction, (lease, renew, retry)), releases), ratio)}
         assert (found["partition"].together is None) is (lease > longest)
 
 
 def test_default_timing() -> None:
     """With a slow API server a leader was seen to work 17 seconds after its last renewal, with a lease of 15."""
-    found = {each.name: (*map(int, each.alone), each.together) for each in failures(Options())}
-    assert found == {
-        "crash": (13, 22, None),
-        "release": (0, 4, None),
-        "pause": (13, 22, 10),
-        "partition": (3, 10, None),
-        "slow API server": (0, 10, 2),
+    command = [sys.executable, "-m", "kubeproof", "failover-time", "--json"]
+    result = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
+    assert {name: tuple(each.values()) for name, each in result["failures"].items()} == {
+        "crash": (13, 23.8, None),
+        "release": (0, 4.4, None),
+        "pause": (13, 23.8, 10),
+        "partition": (3, 11.8, None),
+        "slow API server": (0, 11.8, 2),
     }
+    assert (result["subject"], result["outage_survived"]) == ("15/10/2 s", 8)
+
+
+def test_a_lease_has_whole_seconds() -> None:
+    assert takeover(Timing(Fraction("12.9"))) == takeover(Timing(Fraction(12)))
+    assert takeover(Timing(Fraction(3), Fraction(2), Fraction("0.25"))).first == Fraction("2.25")
+    with pytest.raises(ValueError, match="at least 1s"):
+        Timing(Fraction("0.9"), Fraction("0.5"), Fraction("0.1"))
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [("15", "15"), ("2.5", "2.5"), ("15s", "15"), ("500ms", "0.5"), ("1m", "60"), ("1m30s", "90"), (".5h1us", "1800.000001")],
+)
+def test_durations(text: str, seconds: str) -> None:
+    assert Duration().convert(text, None, None) == Fraction(seconds)
+
+
+@pytest.mark.parametrize("text", ["", "0", "0s", "-1s", "s", "1m30", "1d", "1 s", "1e3", "nan", "9" * 5000])
+def test_what_is_no_duration(text: str) -> None:
+    with pytest.raises(click.BadParameter, match="expected a positive duration"):
+        Duration().convert(text, None, None)
