@@ -26,6 +26,7 @@ from kubeproof.conformance.run.format import (
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.log_lines import views
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.properties import substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 
@@ -126,9 +127,9 @@ def _check(
         if isinstance(recording, Judged):
             if not recording.events:
                 raise InvalidInput(subject, None, "expected a recording of at least one operation, found none")
-            if not recording.properties:  # not to have judged anything is no success
+            if not recording.properties and not recording.not_judged:
                 raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
-            return _result(subject, recording, time.perf_counter() - begun, details)
+            return substantiated(_result(subject, recording, time.perf_counter() - begun, details))
         checker, remark = recording.checker, recording.remark
         try:
             _judge(recording, limits, found if all_violations else None)
@@ -156,7 +157,7 @@ def _check(
             held = {each.id: Verdict.HOLDS.value for each in checker.judged()}
             details["properties"] = held if broken is None else held | {broken: Verdict.VIOLATED.value}
     message = "; ".join(filter(None, (message, remark)))
-    return Result(subject, "check", verdict, broken, message, time.perf_counter() - begun, details)
+    return substantiated(Result(subject, "check", verdict, broken, message, time.perf_counter() - begun, details))
 
 
 def _described(subject: str, violation: Rejected) -> dict[str, object]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.options import cluster_option, limit_options
 from kubeproof.conformance.cli.output import Report, print_table, row
 from kubeproof.conformance.report.results import coloured, lines_for_people, printable
 from kubeproof.conformance.run.verdict import Result
@@ -26,7 +26,7 @@ def _names() -> list[str]:
 @click.argument("ids", metavar="ID...", nargs=-1, shell_complete=completing(_names))
 @click.option("--list", "list_", is_flag=True, help="List the bugs: reference, cause, and the violated property.")
 @cluster_option
-@engine_options
+@limit_options
 def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Report) -> int:
     """Check that each documented bug is found.
 

@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 import click
 
 from kubeproof.conformance.cli.output import counted_as
-from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.report.results import check_lines, printable
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}
@@ -24,8 +24,10 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     for result, outcome in zip(results, outcomes, strict=True):
         name, time = printable(result.subject), f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
-        if outcome is not None:
+        text = "\n".join(map(click.unstyle, check_lines(result)))
+        if outcome is None:
+            ElementTree.SubElement(case, "system-out").text = text
+        else:
             what = ": ".join(printable(text) for text in (result.property, result.message) if text)
-            details = ElementTree.SubElement(case, outcome, type=result.verdict.value, message=what)
-            details.text = "\n".join(map(click.unstyle, lines_for_people(result)))
+            ElementTree.SubElement(case, outcome, type=result.verdict.value, message=what).text = text
     ElementTree.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)

@@ -106,7 +106,7 @@ def cli() -> None:
       kubeproof schedule --cluster all.json --pod web  predict where a pod goes, and why not elsewhere
       kubeproof serve                                 serve the reference API to kubectl
 
-    Exit codes: 0 holds, 1 violated, 2 unknown (a limit was reached), 3 invalid input, 4 internal error.
+    Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
     """
 
 

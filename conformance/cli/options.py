@@ -66,6 +66,7 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
         page: str | None,
         time_limit: float | None = None,
         memory_limit: float | None = None,
+        required: tuple[str, ...] = (),
         **arguments: Any,
     ) -> int:
         if page is not None:
@@ -81,13 +82,19 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
                 if path is not None
             )
             shown = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _nothing
-            return command(report=Report(as_json, files, shown, time_limit, memory_limit), **arguments)
+            return command(report=Report(as_json, files, shown, time_limit, memory_limit, required), **arguments)
 
     return reporting
 
 
 def engine_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the options of every engine."""
+    """Add the options of every engine that checks properties."""
+    help_ = "The verdict is `unknown` unless this property was checked. Repeatable."
+    return click.option("--require", "required", multiple=True, metavar="PROPERTY", help=help_)(limit_options(command))
+
+
+def limit_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the options for limits, and those for reporting results."""
     command = report_options(command)
     for option in (
         click.option(

@@ -7,12 +7,13 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from io import TextIOWrapper
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
 
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
 
 if TYPE_CHECKING:
@@ -87,7 +88,8 @@ ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
 class Report:
     """The requested output of results (text or JSON, and files for other tools) and the limits for each subject.
 
-    `annotate` is called with each result at once.
+    `annotate` is called with each result at once. A `required` property must be checked for every subject that has it, and some
+    subject must have it. If there is only one subject (`is_single`), its own result says so.
     """
 
     as_json: bool
@@ -95,6 +97,8 @@ class Report:
     annotate: Callable[[Result], None] = lambda _: None
     time_limit: float | None = None
     memory_limit: float | None = None
+    required: tuple[str, ...] = ()
+    is_single: bool = False
 
     def judge(
         self,
@@ -108,12 +112,13 @@ class Report:
 
         An executor may send `judge` to other machines, so it must not refer to this report, which has open files.
         """
+        report = replace(self, is_single=len(subjects) == 1)
         if executor is not None:
             from kubeproof.conformance.scenarios.ahead import Ahead
 
             judged = Ahead(kind, judge, subjects, lambda: Limits(self.time_limit, self.memory_limit), executor)
-            return self.work(Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects)
-        return self.work(Job(kind, subject, judge, lines) for subject in subjects)
+            return report.work(Job(kind, subject, lambda each, _: judged(each), lines) for subject in subjects)
+        return report.work(Job(kind, subject, judge, lines) for subject in subjects)
 
     def work(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
         """Judge one subject after the other, print each result at once, and return the exit code of them all.
@@ -132,18 +137,23 @@ class Report:
                 failed = True
                 message = f"internal error, please report it: {_summary(error)}"
                 result = Result(subject, kind, Verdict.UNKNOWN, message=message)
-            results.append(result)
-            self.print(result, lines)
+            results.append(self.print(result, lines))
         code = self.end(results)
         return INTERNAL_ERROR if failed else code
 
-    def print(self, result: Result, lines: Lines = lines_for_people) -> None:
-        """Print a result."""
+    def print(self, result: Result, lines: Lines = lines_for_people) -> Result:
+        """Print a result, and return it as printed: it does not hold if it has checked less than is required."""
+        own = names_of(result)
+        if counted_as(result) is Verdict.HOLDS:
+            result = requiring(substantiated(result), [name for name in self.required if self.is_single or name in own])
         print(json.dumps(result.as_json()) if self.as_json else "\n".join(lines(result)), flush=True)
         self.annotate(result)
+        return result
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""
+        if not self.is_single:
+            results = [*results, *map(self.print, unmatched(self.required, results))]
         for write, file in self.files:
             write(file, results)
         return exit_code(map(counted_as, results))

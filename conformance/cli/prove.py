@@ -13,6 +13,7 @@ from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.report.results import coloured, printable
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.properties import counted
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 if TYPE_CHECKING:
@@ -78,17 +79,15 @@ def prove(
             raise click.UsageError(str(error)) from None
     names = specs or catalogue.NAMES
     lines = mutant_lines if mutants else proof_lines
-    results: list[Result] = []
     with progress() as show:
         hints = {} if update_hints and not mutants else load_hints(set(names) & set(catalogue.NAMES))
         opinion = satisfiable if second_opinion else None
-        counted = no_progress if show is None else _counted(show)
+        shown = no_progress if show is None else _counted(show)
         executor = cluster or processes(jobs or available_processors())
-        how = How(executor, hints, update_hints, opinion, counted, resumes=True)
+        how = How(executor, hints, update_hints, opinion, shown, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
-        for result in judge_mutants(names, how, limits) if mutants else prove_specs(names, property_, how, limits):
-            report.print(result, lambda each: lines(each, explain))
-            results.append(result)
+        judged = judge_mutants(names, how, limits) if mutants else prove_specs(names, property_, how, limits)
+        results = [report.print(result, lambda each: lines(each, explain)) for result in judged]
     return report.end(results)
 
 
@@ -121,7 +120,7 @@ def proof_lines(result: Result, explain: bool) -> list[str]:
     """A property with its obligations, the proved ones and the CPU time. With `explain`, also its sentence and dependencies."""
     details = result.details
     counts = (details["obligations"], 6), ("obligations", 0), (details["proved"], 6), ("proved", 0)
-    cells = row((result.subject, NAME), *counts, (f"{result.seconds:6.1f} s  {_of_second(details)}", 0))
+    cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {_of_second(details)}", 0))
     lines = [f"{coloured(result.verdict)}  {cells}", *_wrong(result)]
     if explain:
         assumes = cast(Sequence[str], details.get("assumes") or ())

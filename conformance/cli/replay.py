@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from kubeproof.conformance.cli.options import engine_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -25,9 +29,15 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, report: R
     Example:
       kubeproof replay *.ndjson
     """
+    return report.judge("replay", runs, partial(replayed, node=node, model=model), _lines)
+
+
+def replayed(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
+    """Replay a Run. Its only property is that the same happens again."""
+    from kubeproof.conformance.scenarios.replay import REPLAY
     from kubeproof.conformance.scenarios.replay import replay as replay_run
 
-    return report.judge("replay", runs, lambda run, limits: replay_run(run, limits, node, model), _lines)
+    return about(replay_run(run, limits, node, model), REPLAY)
 
 
 def _lines(result: Result) -> list[str]:

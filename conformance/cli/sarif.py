@@ -8,20 +8,31 @@ from collections.abc import Sequence
 from importlib.metadata import version
 from pathlib import Path
 from typing import BinaryIO
+from urllib.parse import quote
 
 from kubeproof.conformance.cli.output import counted_as, place_of
+from kubeproof.conformance.run.properties import checked, counted, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 LEVELS = {Verdict.VIOLATED: "error", Verdict.INVALID: "error", Verdict.UNKNOWN: "warning"}
+_TEXTS = {
+    Verdict.VIOLATED: ("{} is violated", "Run the same kubeproof command with --report FILE for the events that led to it."),
+    Verdict.INVALID: ("The input cannot be checked", "Correct the file, line and field that the message names."),
+    Verdict.UNKNOWN: ("{} was not checked", "Raise the limit, or supply the data, that the message names."),
+}
 
 
 def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
-    """Write the results that do not hold."""
+    """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     failed = [result for result in results if counted_as(result) in LEVELS]
-    rules = [{"id": rule} for rule in dict.fromkeys(map(_rule, failed))]
+    rules = [*{_rule(result): _described(result) for result in failed}.values()]
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
-    run = {"tool": {"driver": driver}, "results": [*map(_shown, failed)]}
+    subjects = [
+        {"subject": each.subject, "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
+        for each in results
+    ]
+    run = {"tool": {"driver": driver}, "results": [*map(_shown, failed)], "properties": {"subjects": subjects}}
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
 
 
@@ -29,15 +40,30 @@ def _rule(result: Result) -> str:
     return f"{result.kind}/{result.property or result.verdict.value}"
 
 
+def _described(result: Result) -> dict[str, object]:
+    """A rule with the three texts that GitHub's code scanning requires."""
+    title, advice = _TEXTS[counted_as(result)]
+    short = title.format(result.property or "A property")
+    texts = {"shortDescription": short, "fullDescription": f"{short} in a kubeproof {result.kind}.", "help": advice}
+    return {"id": _rule(result), **{name: {"text": text} for name, text in texts.items()}}
+
+
 def _shown(result: Result) -> dict[str, object]:
     path, line = place_of(result)
-    location = {"artifactLocation": {"uri": relative(path)}, "region": {"startLine": line}}
+    location = {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}
+    what = f"{result.subject}: {result.message or result.property or result.verdict.value}"
     return {
         "ruleId": _rule(result),
         "level": LEVELS[counted_as(result)],
-        "message": {"text": f"{result.subject}: {result.message or result.property or result.verdict.value}"},
+        "message": {"text": f"{what} ({counted(result)})" if counted(result) else what},
         "locations": [{"physicalLocation": location}],
     }
+
+
+def _uri(path: str) -> str:
+    """A path as a URI reference (SARIF 2.1.0, section 3.10.1)."""
+    shown = Path(relative(path))
+    return shown.as_uri() if shown.is_absolute() else quote(os.fsencode(shown))
 
 
 def relative(path: str) -> str:

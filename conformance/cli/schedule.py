@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.options import engine_options
+from kubeproof.conformance.cli.options import limit_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits
@@ -30,7 +30,7 @@ from kubeproof.conformance.run.verdict import Result
 @click.option("--config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--plugins", metavar="FILE.py", help="Plugins of your own.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
-@engine_options
+@limit_options
 def schedule(
     first: tuple[str, ...],
     more: tuple[str, ...],

@@ -15,7 +15,9 @@ import click
 
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.replay import replayed
 from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -67,6 +69,8 @@ def verify(quick: bool, shipped: bool, out: Path | None, cluster: Cluster | None
     found = [*subjects(project, folder)]
     if not found:
         raise click.ClickException(f"{FILE}: {TABLE} names nothing to check")
+    # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
+    report = replace(report, required=(*project.require, *report.required), is_single=len(found) == 1)
     if cluster is not None:
         return report.work(_distributed(found, limits, cluster), limits)
     unfinished = UnfinishedResults("verify")
@@ -108,10 +112,7 @@ def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], clus
 def _verify_shipped(seeds: int, limits: Callable[[], Limits], cluster: Cluster | None, report: Report) -> int:
     from kubeproof.conformance.scenarios.verify import parts
 
-    results: list[Result] = []
-    for result in parts(seeds, limits, cluster):
-        report.print(result)
-        results.append(result)
+    results = [report.print(result) for result in parts(seeds, limits, cluster)]
     if not report.as_json:
         click.echo(f"{len(results)} parts, {sum(result.verdict is Verdict.HOLDS for result in results)} hold")
     return report.end(results)
@@ -122,7 +123,6 @@ def _job(subject: Subject, threads: int | None = None) -> Job:
     from kubeproof.conformance.check import check_file
     from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
     from kubeproof.conformance.scenarios.own_model import imported
-    from kubeproof.conformance.scenarios.replay import replay
 
     how = How(threads or available_processors(), keeps_steps=True, node=subject.node)
 
@@ -136,9 +136,9 @@ def _job(subject: Subject, threads: int | None = None) -> Job:
 
     match subject.kind:
         case "check":
-            return Job("check", subject.name, check)
+            return Job("check", subject.name, check, check_lines)
         case "replay":
-            return Job("replay", subject.name, replay)
+            return Job("replay", subject.name, replayed)
         case "model":
             return Job("exploration", subject.name, explore_model, exploration_lines)
     return Job("exploration", subject.name, lambda name, limits: explore(name, (), limits, how), exploration_lines)

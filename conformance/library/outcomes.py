@@ -9,6 +9,7 @@ import click
 import msgspec
 
 from kubeproof.conformance.report.results import Lines, lines_for_people
+from kubeproof.conformance.run.properties import requiring, substantiated
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}
@@ -26,7 +27,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     """The verdict on one subject.
 
     `holds` is false also if a limit was reached. `property` is the id of the first violated property, `message` one sentence,
-    `seconds` the wall time, and `text` the result as the command line prints it.
+    `seconds` the wall time, and `text` the result as the command line prints it. `properties` has the verdict of each checked
+    property, `not_judged` what is lacking for each of the others.
     """
 
     subject: str
@@ -36,11 +38,17 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
     message: str
     seconds: float
     text: str
+    properties: dict[str, Verdict] = {}
+    not_judged: dict[str, str] = {}
 
-    def require(self) -> Self:
-        """Return the outcome if it holds. Raises AssertionError with the explanation otherwise."""
+    def require(self, *properties: str) -> Self:
+        """Return the outcome if it holds, and these properties were checked. Raises AssertionError with the reason otherwise."""
         if not self.holds:
             raise AssertionError(self.text)
+        details = {"properties": self.properties, "not_judged": self.not_judged}
+        required = requiring(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), properties)
+        if required.verdict is not Verdict.HOLDS:
+            raise AssertionError(_text(required, lines_for_people))
         return self
 
     def __str__(self) -> str:
@@ -53,9 +61,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Checked(Outcome, frozen=True, kw_only=True):
-    """A checked recording: its format, the number of events, and the verdict of each property that its data allow to judge.
+    """A checked recording: its format, and the number of events.
 
-    `not_judged` has other properties, each with what the recording lacks.
     `line` (from 1) has the first event that violates a property; None for folders and merged files, whose evidence names them.
     """
 
@@ -63,8 +70,6 @@ class Checked(Outcome, frozen=True, kw_only=True):
     events: int = 0
     line: int | None = None
     evidence: list[Evidence] = []
-    properties: dict[str, Verdict] = {}
-    not_judged: dict[str, str] = {}
 
 
 class Explored(Outcome, frozen=True, kw_only=True):
@@ -122,5 +127,9 @@ Kind = TypeVar("Kind", bound=Outcome)
 
 def outcome(kind: type[Kind], result: Result, lines: Lines = lines_for_people) -> Kind:
     """The typed form of a result."""
-    text = "\n".join(map(click.unstyle, lines(result)))
-    return msgspec.convert(result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": text}, kind)
+    result = substantiated(result)
+    return msgspec.convert(result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _text(result, lines)}, kind)
+
+
+def _text(result: Result, lines: Lines) -> str:
+    return "\n".join(map(click.unstyle, lines(result)))

@@ -16,11 +16,14 @@ import pytest
 
 MARKER = "kubeproof(*paths, format_=None): judge these recordings after the test; relative paths are inside of tmp_path"
 FIXTURE = "kubeproof_recording"
+ABSENT = "kubeproof.absent"
+"""A property of a test's report: the required properties that its recording does not have. Reports also cross processes."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker."""
+    """Register the marker, and the check of required names."""
     config.addinivalue_line("markers", MARKER)
+    config.pluginmanager.register(_RequiredNames())
 
 
 @pytest.fixture
@@ -35,15 +38,48 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     done = yield
     recording, folder = pyfuncitem.funcargs.get(FIXTURE), pyfuncitem.funcargs.get("tmp_path", Path())
     if isinstance(recording, Path):
-        _judge([recording])
+        _judge(pyfuncitem, [recording])
     for marker in pyfuncitem.iter_markers("kubeproof"):
-        _judge([Path(str(folder), path) for path in marker.args], **marker.kwargs)
+        _judge(pyfuncitem, [Path(str(folder), path) for path in marker.args], **marker.kwargs)
     return done
 
 
-def _judge(paths: list[Path], format_: str | None = None) -> None:
+def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
     from kubeproof.conformance.library.functions import check
+    from kubeproof.conformance.run.verdict import InvalidInput
+    from kubeproof.conformance.scenarios.project import read_project
 
-    outcome = check(*paths, format_=format_)
-    if not outcome.holds:
-        pytest.fail(outcome.text, pytrace=False)
+    try:
+        project = read_project(test.config.rootpath)
+        required = project.require if project else []
+        outcome = check(*paths, format_=format_)
+        own = {*outcome.properties, *outcome.not_judged}
+        outcome.require(*(name for name in required if name in own))
+    except (AssertionError, InvalidInput) as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
+    if required:
+        test.user_properties.append((ABSENT, [name for name in required if name not in own]))
+
+
+class _RequiredNames:
+    """Fails the session if none of its recordings has a required property, so that a misspelt name never passes."""
+
+    def __init__(self) -> None:
+        self._absent: list[set[str]] = []
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        if report.when == "call":
+            self._absent += [{*names} for key, names in report.user_properties if key == ABSENT and isinstance(names, list)]
+
+    def _unmatched(self) -> list[str]:
+        return sorted(set.intersection(*self._absent)) if self._absent else []
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        if self._unmatched() and session.exitstatus == pytest.ExitCode.OK:
+            session.exitstatus = pytest.ExitCode.TESTS_FAILED
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        for name in self._unmatched():
+            terminalreporter.write_line(
+                f"kubeproof: [tool.kubeproof] requires {name}, which no recording of these tests has", red=True
+            )

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.proofs.work import EVERY_ACTION, SOLVER, Checked, Control, How, controls, over, specification
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
@@ -76,10 +77,10 @@ def _results(
     for name, spec in specs.items():
         for target in targets[name]:
             of_target = [outcomes.get(Task(name, each)) for each in names_below(spec, target)]
-            yield _proof(spec, target, of_target, missing)
+            yield about(_proof(spec, target, of_target, missing), target.name)
         for control in controls(spec):
             if control in tasks:
-                yield _control(spec, checked.get(control, Checked(control, missing, True, 0.0)))
+                yield about(_control(spec, checked.get(control, Checked(control, missing, True, 0.0))), control.name)
 
 
 def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | None], missing: str) -> Result:
@@ -110,8 +111,8 @@ def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | N
         message = f"not proven: {worst.task.obligation}" + ("" if worst.picture else f" ({by} says {verdict})")
         details["picture"] = list(worst.picture)
         return Result(subject, "proof", verdict, worst.task.obligation.partition(": ")[2], message, seconds, details)
-    if len(proved) < len(outcomes):
-        return Result(subject, "proof", Verdict.UNKNOWN, None, missing, seconds, details)
+    if len(proved) < len(outcomes) or not outcomes:
+        return Result(subject, "proof", Verdict.UNKNOWN, None, missing or "the proof has no obligation", seconds, details)
     return Result(subject, "proof", Verdict.HOLDS, None, "", seconds, details)
 
 

@@ -12,6 +12,7 @@ from typing import Any, BinaryIO, NamedTuple, cast
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.report.history import History, read_history
+from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
 
@@ -55,7 +56,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     proofs = [result for result in results if result.kind in ("proof", "mutant")]
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
-    functions = {each.__name__: each for each in (levels, bars, leaderships, figure, counts, shown, text)}
+    functions = {each.__name__: each for each in (levels, bars, leaderships, figure, counts, counted, unchecked, shown, text)}
     page = _template().render(results=results, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 

@@ -10,6 +10,7 @@ from typing import Any, cast
 
 import click
 
+from kubeproof.conformance.run.properties import counted
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 Lines = Callable[[Result], list[str]]
@@ -24,12 +25,9 @@ _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed"})
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
     """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
-    figures = ", ".join(
-        f"{value:,} {name}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES
-    )
-    lines = [
-        f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures}{', ' if figures else ''}{result.seconds:.2f} s)"
-    ]
+    amounts = (f"{value:,} {name}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES)
+    figures = ", ".join(filter(None, (*amounts, counted(result), f"{result.seconds:.2f} s")))
+    lines = [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"]
     if result.property or result.message:
         lines.append("          " + ": ".join(printable(text) for text in (result.property, result.message) if text))
     lines += _rejected_by(result.details)
@@ -74,11 +72,11 @@ def coloured(verdict: Verdict) -> str:
     return click.style(text, fg=_COLOUR[verdict], bold=True) if is_coloured else text
 
 
-def check_lines(result: Result, *, all_violations: bool) -> list[str]:
+def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     """The result for people, with the properties that were not judged; --json says why."""
     lines = lines_for_people(result, all_violations=all_violations)
     if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
-        lines.append(f"          not judged: {', '.join(not_judged)}")
+        lines.append(f"          not judged: {printable(', '.join(not_judged))}")
     return lines
 
 

@@ -13,6 +13,7 @@ import msgspec
 
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -48,9 +49,9 @@ def simulated(
         out = str(Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{system}-seed-{given['seed']}.ndjson")
         with replacing(out) as file:
             run_into(Limits(), file)
-    details = {**outcome.details, "run": out, **given, **(outcome.evidence(out) if outcome.evidence else {})}
+    details = {**judged_as(()), **outcome.details, "run": out, **given, **(outcome.evidence(out) if outcome.evidence else {})}
     seconds, subject = time.perf_counter() - begun, f"{system} seed {given['seed']}"
-    return Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details)
+    return substantiated(Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details))
 
 
 def read_plan(kind: type[Plan], options: Mapping[str, Any]) -> Plan:

@@ -8,7 +8,7 @@ from enum import StrEnum
 
 
 class Verdict(StrEnum):
-    """The four verdicts; `unknown` means that a limit was reached, `invalid` that the input or an assumption is broken."""
+    """The four verdicts; `unknown` means a limit or too little data, `invalid` that the input or an assumption is broken."""
 
     HOLDS = "holds"
     VIOLATED = "violated"

@@ -16,6 +16,7 @@ from kubeproof.conformance.nodes.options import Options, every_option
 from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.ways import Ways, begun, beyond
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.raft.model.model import model_of
@@ -109,7 +110,7 @@ def _result(
 ) -> Result:
     details = {"node": node, **figures, "differences": grouped(differences)}
     broken = AGREEMENT if verdict is Verdict.VIOLATED else None
-    return Result(name, KIND, verdict, broken, message, time.perf_counter() - begun_s, details)
+    return about(Result(name, KIND, verdict, broken, message, time.perf_counter() - begun_s, details), AGREEMENT)
 
 
 def grouped(differences: Iterable[Difference]) -> list[dict[str, Any]]:

@@ -27,7 +27,7 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
 class Project(msgspec.Struct, forbid_unknown_fields=True):
     """The table. Recordings and scenarios are files or patterns such as traces/*.ndjson; scenarios may be names that ship.
 
-    Models and nodes are programs, which run as tests do.
+    Models and nodes are programs, which run as tests do. `require` names properties that must be checked.
     """
 
     check: list[str] = []
@@ -35,6 +35,7 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     explore: list[str] = []
     models: list[str] = []
     nodes: list[Node] = []
+    require: list[str] = []
 
 
 class Subject(NamedTuple):

@@ -16,6 +16,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.ahead import Ahead
@@ -86,7 +87,7 @@ def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     verdict = Verdict.VIOLATED if wrong else Verdict.HOLDS
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
     seconds = time.perf_counter() - begun
-    return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, {"events": row.events})
+    return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, _details(seen, "events"))
 
 
 def interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
@@ -127,19 +128,29 @@ def _explored_scenario(name: str, limits: Limits) -> Result:
     if verdict is Verdict.HOLDS and (run := result.details["counterexample"]) is not None:
         shutil.rmtree(Path(str(run)).parent)  # the counterexample is expected, so it is not kept
     message = f"{result.verdict} as expected" if verdict is Verdict.HOLDS else f"expected otherwise: {result.message}"
-    details = {key: result.details[key] for key in ("distinct", "generated", "refines") if key in result.details}
+    details = _details(result, "distinct", "generated", "refines")
     return Result(result.subject, "exploration", verdict, None, message, result.seconds, details)
+
+
+def _details(result: Result, *figures: str) -> dict[str, object]:
+    """These details of a result, and which properties it has checked."""
+    return {key: result.details[key] for key in (*figures, "properties", "not_judged") if key in result.details}
 
 
 def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:
     """Simulate clusters of varied size, options and faults, checked while they run. The first violation is the result."""
     begun = time.perf_counter()
     events = 0
+    properties: dict[str, str] = {}
+    lacking: dict[str, str] = {}
     numbers = [str(seed) for seed in range(1, seeds + 1)]
     simulated = Ahead("simulation", lambda seed, its_limits: simulate_varied(int(seed), its_limits), numbers, limits, executor)
     for result in map(simulated, numbers):
         if result.verdict is not Verdict.HOLDS:
             return result
         events += int(str(result.details["events"]))
-    seconds = time.perf_counter() - begun
-    return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", seconds, {"seeds": seeds, "events": events})
+        properties |= checked(result)
+        lacking |= unchecked(result)
+    not_judged = {name: why for name, why in lacking.items() if name not in properties}
+    details = {"seeds": seeds, "events": events, "properties": properties, "not_judged": not_judged}
+    return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - begun, details)

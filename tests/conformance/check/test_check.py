@@ -304,4 +304,5 @@ def test_a_recording_about_which_nothing_is_promised_does_not_hold(tmp_path: Pat
     path = tmp_path / "audit.log"
     path.write_text(json.dumps(read | times) + "\n")
     result = check_file(str(path), None, Limits())
-    assert (result.verdict, result.details["properties"]) == (Verdict.INVALID, {})
+    assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {})
+    assert result.message.startswith("no property was checked: ")

@@ -267,7 +267,8 @@ def test_junit_tells_what_the_verdicts_are(tmp_path: Path) -> None:
     suite = junit(out)
     assert [suite.get(name) for name in ("tests", "failures", "errors")] == ["3", "1", "1"]
     good, bad, absent = suite
-    assert (good.get("classname"), good.get("name"), len(good)) == ("kubeproof.check", str(GOOD), 0)
+    assert (good.get("classname"), good.get("name")) == ("kubeproof.check", str(GOOD))
+    assert [each.tag for each in good] == ["system-out"]
     assert (bad[0].tag, bad[0].get("type")) == ("failure", "violated")
     assert (absent[0].tag, absent[0].get("type")) == ("error", "invalid")
     assert "durable_state" in str(bad[0].get("message"))

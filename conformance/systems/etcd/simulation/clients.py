@@ -53,6 +53,8 @@ class Client:
 
     def _answered(self, request: Request, was_full: bool, answer: Response | StoreError) -> None:
         members = self._members
+        if was_full and members.is_full:
+            members.checked.add("quota_kept")
         if not isinstance(answer, StoreError):
             self._requests.learn(answer)
             if was_full and members.is_full and _has_put(answer):
@@ -103,8 +105,10 @@ class Holder:
             self._place += 1
         else:
             left_s = max(0, getattr(answer, "ttl", 0))
-            if isinstance(answer, LeaseTimeToLiveResponse) and left_s > self._left_s + BACK_S:
-                reason = f"lease {self._id} had {self._left_s} s to live, then {left_s} s, although nobody had renewed it"
-                self._members.broken.append(("lease_runs_down", reason))
+            if isinstance(answer, LeaseTimeToLiveResponse):
+                self._members.checked.add("lease_runs_down")
+                if left_s > self._left_s + BACK_S:
+                    reason = f"lease {self._id} had {self._left_s} s to live, then {left_s} s, although nobody had renewed it"
+                    self._members.broken.append(("lease_runs_down", reason))
             self._left_s = left_s
         self._wait()

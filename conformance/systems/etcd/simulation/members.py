@@ -28,6 +28,8 @@ class Members:
     """The revision of the last compaction: the first from which one can watch."""
     is_full: bool = False
     """Whether the operator has seen the alarm NOSPACE, and has not disarmed it since."""
+    checked: set[str] = field(default_factory=set)
+    """The properties that a client has had the occasion to check."""
     broken: list[tuple[str, str]] = field(default_factory=list)
     """The properties that the recording cannot show, but its clients have seen violated, with the reason."""
 

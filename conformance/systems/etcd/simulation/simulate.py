@@ -8,6 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -51,6 +52,13 @@ Few responses wait for a watcher that reads late."""
 QUOTA_BYTES = 30_000
 """Members run out of space if nobody compacts and defragments them for a while."""
 ANSWERED_S = 2
+ALWAYS_CHECKED = "members_run", "members_agree", "leases_end", "progress_reported"
+"""The properties of the members at rest."""
+LACKING = {
+    "quota_kept": "no client has got a response during the alarm NOSPACE",
+    "lease_runs_down": "no client has read the time to live of a lease",
+}
+"""The properties that clients check if they have the occasion."""
 
 
 def simulate(
@@ -113,17 +121,21 @@ class _Simulation:
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
         seen = [(each.property, each.reason) for each in judged.violations]
+        lacking = {**judged.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
+        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
+        held += [name for name in (*ALWAYS_CHECKED, *LACKING) if name not in lacking]
         if violations := [*seen, *self._members.broken, *problems(self._cluster.etcd, watchers)]:
-            return self._violated(violations)
+            return self._violated(violations, held, lacking)
         unknown = [name for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN]
+        details = self._details() | judged_as(held, (), lacking | dict.fromkeys(unknown, judged.remark))
         if unknown:
-            return Outcome(Verdict.UNKNOWN, unknown[0], judged.remark, self._details())
-        return Outcome(Verdict.HOLDS, None, "", self._details())
+            return Outcome(Verdict.UNKNOWN, unknown[0], judged.remark, details)
+        return Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, violations: list[Problem]) -> Outcome:
+    def _violated(self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}) -> Outcome:
         """The first violation. The details name all properties that are violated."""
         names = [*dict.fromkeys(name for name, _ in violations)]
-        return Outcome(Verdict.VIOLATED, *violations[0], self._details() | {"violated": names})
+        return Outcome(Verdict.VIOLATED, *violations[0], self._details() | {"violated": names} | judged_as(held, names, lacking))
 
     def _work(self) -> list[Watcher]:
         """Let clients work while faults happen, then let everything come to rest."""

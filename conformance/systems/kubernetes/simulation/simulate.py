@@ -8,6 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -110,14 +111,16 @@ class _Simulation:
             failure = self._phases()
             judged = self._recording.judged(self._limits)
         except Broken as broken:
-            return Outcome(Verdict.VIOLATED, broken.property, str(broken), self._details())
+            return Outcome(Verdict.VIOLATED, broken.property, str(broken), self._details() | judged_as((), [broken.property]))
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
-        for violation in judged.violations:
-            return Outcome(Verdict.VIOLATED, violation.property, violation.reason, self._details())
-        if failure:
-            return Outcome(Verdict.VIOLATED, CONVERGENCE, failure, self._details())
-        return Outcome(Verdict.HOLDS, None, "", self._details())
+        violations = [(each.property, each.reason) for each in judged.violations] + ([(CONVERGENCE, failure)] if failure else [])
+        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
+        unknown = {name: judged.remark for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN}
+        details = self._details() | judged_as([*held, CONVERGENCE], dict(violations), {**judged.not_judged, **unknown})
+        if violations:
+            return Outcome(Verdict.VIOLATED, *violations[0], details)
+        return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
 
     def _happened(self, name: str, where: str, seconds: int) -> None:
         """Note a fault. Servers may not have seen the last changes before a restore."""

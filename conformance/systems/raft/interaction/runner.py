@@ -12,6 +12,7 @@ from types import TracebackType
 
 from kubeproof.conformance.run.files import read_small, replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS, InteractionSuite
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.raft.interaction.datadriven import (
 from kubeproof.conformance.systems.raft.interaction.quorum_suite import QuorumSuite
 
 KIND = "interaction"
+EXPECTED_OUTPUT, NO_PANIC = "ExpectedOutput", "NoPanic"
 
 MAX_FILE_BYTES = 4 * 2**20
 MAX_DIFF_LINES = 5000
@@ -78,7 +80,13 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
     except LimitReached as error:
         verdict, message = Verdict.UNKNOWN, str(error)
     details = {"directives": progress.directives, "failed": progress.failed, "line": progress.line, "diff": diff}
-    return Result(path, KIND, verdict, violated, message, time.perf_counter() - begun, details)
+    names = EXPECTED_OUTPUT, NO_PANIC
+    if verdict in (Verdict.INVALID, Verdict.UNKNOWN):
+        lacking = dict.fromkeys(names, message)
+    else:
+        lacking = {EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {}
+    judged = judged_as([name for name in names if name not in lacking], [violated] if violated else [], lacking)
+    return Result(path, KIND, verdict, violated, message, time.perf_counter() - begun, details | judged)
 
 
 def rewrite_file(path: str, limits: Limits) -> None:
@@ -139,7 +147,7 @@ def _answer(path: str, handler: Handler, directive: Directive) -> str:
         if not _raised_by_reference(error.__traceback__):
             raise
         message = " ".join(str(error).split())[:300]
-        raise Violation("NoPanic", directive, f"the reference failed: {type(error).__name__}: {message}") from error
+        raise Violation(NO_PANIC, directive, f"the reference failed: {type(error).__name__}: {message}") from error
 
 
 def _raised_by_reference(traceback: TracebackType | None) -> bool:
@@ -189,10 +197,10 @@ def _difference(path: str, directive: Directive, actual: str) -> Violation:
     same = sum(1 for _ in _equal_beginning(expected_lines, actual_lines))
     what = f"output line {same + 1}: expected {_quoted(expected_lines, same)}, got {_quoted(actual_lines, same)}"
     if max(len(expected_lines), len(actual_lines)) > MAX_DIFF_LINES:
-        return Violation("ExpectedOutput", directive, what)
+        return Violation(EXPECTED_OUTPUT, directive, what)
     names = f"{path}:{directive.line} expected", f"{path}:{directive.line} actual"
     diff = difflib.unified_diff(expected_lines, actual_lines, *names, n=5, lineterm="")
-    return Violation("ExpectedOutput", directive, what, "\n".join(diff) + "\n")
+    return Violation(EXPECTED_OUTPUT, directive, what, "\n".join(diff) + "\n")
 
 
 def _equal_beginning(one: list[str], other: list[str]) -> Iterator[str]:

@@ -7,10 +7,12 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
-from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, raft_events
+from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, properties, raft_events
 
 EVENTS_BETWEEN_LIMITS = 256
 SOURCE = "kubeproof simulate"
+WITHOUT_LEADER = properties.MONOTONE_TERM, properties.MONOTONE_COMMIT, properties.CONFIG_CHANGE, properties.NO_PANIC
+"""The properties that members can violate while they start."""
 
 
 class Recording:
@@ -54,6 +56,14 @@ class Recording:
             self._stop()
         if self.events % EVENTS_BETWEEN_LIMITS == 0:
             self._limits.check()
+
+    def not_judged(self) -> dict[str, str]:
+        """The properties that nothing in the Run could have violated, each with what is lacking."""
+        if not self.elections:
+            why = f"no leader was elected in {self.events} events (raise --events)"
+            return {each.id: why for each in properties.PROPERTIES if each not in WITHOUT_LEADER}
+        judged = self._checker.judged()
+        return {each.id: "no event of the Run is about it" for each in properties.PROPERTIES if each not in judged}
 
     def counts(self) -> dict[str, object]:
         """Details of a result: the number of events and of elections won, and the highest applied index."""

@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -15,6 +16,7 @@ from kubeproof.conformance.systems.raft.simulation.plan import Plan, plan_of, va
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording
 from kubeproof.conformance.systems.raft.simulation.registry import switched_on
+from kubeproof.conformance.systems.raft.trace.properties import ELECTION_SAFETY, PROPERTIES
 from kubeproof.impl.cluster.client import Client
 from kubeproof.impl.cluster.cluster import Cluster
 from kubeproof.impl.cluster.environment import Environment
@@ -87,13 +89,20 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
         limit = str(reached)
     violation = recording.violation
     details = recording.counts() | {"delivered": network.delivered, "environment": environment.happened}
+    lacking = recording.not_judged()
+    if not plan.liveness or violation is not None:
+        lacking[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
+    names = [*(each.id for each in PROPERTIES), LIVENESS]
+    held = [name for name in names if name not in lacking]
     if violation is not None:
+        details |= judged_as(held, [violation.property], lacking)
         return Outcome(Verdict.VIOLATED, violation.property, violation.message, details, violation.details)
     if failure is not None:
-        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details)
+        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | judged_as(held, [LIVENESS], lacking))
     if limit is not None:
-        return Outcome(Verdict.UNKNOWN, None, limit, details)
-    return Outcome(Verdict.HOLDS, None, "", details)
+        return Outcome(Verdict.UNKNOWN, None, limit, details | judged_as((), (), dict.fromkeys(names, limit)))
+    remark = "" if recording.elections else lacking[ELECTION_SAFETY.id]
+    return Outcome(Verdict.HOLDS, None, remark, details | judged_as(held, (), lacking))
 
 
 def _bootstrap(cluster: Cluster, plan: Plan) -> None:

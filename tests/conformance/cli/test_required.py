@@ -1,0 +1,143 @@
+"""Results say which properties they have checked, and `holds` needs some, and all that are required."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.run.properties import counted, requiring, substantiated
+from kubeproof.conformance.run.verdict import Result, Verdict
+from tests import commands
+
+ROOT = Path(__file__).parents[3]
+TRACE = str(ROOT / "traces/good-plain.ndjson")
+POD = {"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "web", "namespace": "a", "uid": "1"}, "spec": {}}
+WATCH = "".join(
+    json.dumps({"type": type_, "object": POD | {"metadata": {**POD["metadata"], "resourceVersion": version}}}) + "\n"
+    for type_, version in (("ADDED", "7"), ("MODIFIED", "9"))
+)
+
+
+def results(*arguments: str, folder: Path | None = None) -> tuple[int, list[dict[str, Any]]]:
+    variables = {**os.environ, **({"XDG_CACHE_HOME": str(folder / "cache")} if folder else {})}
+    done = commands.run([*arguments, "--json"], folder, variables)
+    return done.returncode, [json.loads(line) for line in done.stdout.splitlines()]
+
+
+@pytest.fixture
+def lacking(tmp_path: Path) -> str:
+    """A property of Kubernetes that watch.ndjson in tmp_path has no data for."""
+    (tmp_path / "watch.ndjson").write_text(WATCH)
+    outcome = kubeproof.check(tmp_path / "watch.ndjson").require()
+    return next(iter(outcome.not_judged))
+
+
+def test_holds_without_a_checked_property_is_unknown() -> None:
+    result = Result("log", "check", Verdict.HOLDS, details={"properties": {}, "not_judged": {"one_leader": "no Lease"}})
+    assert (substantiated(result).verdict, substantiated(result).message) == ("unknown", "no property was checked: no Lease")
+
+
+def test_a_property_that_reached_a_limit_is_not_checked() -> None:
+    result = Result("log", "check", Verdict.HOLDS, details={"properties": {"a": "holds", "b": "unknown"}})
+    assert counted(result) == "1 property checked, 1 not checked"
+    assert [requiring(result, [name]).verdict for name in "abc"] == ["holds", "unknown", "unknown"]
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        (["check", TRACE], "election_safety"),
+        (["replay", TRACE], "replay"),
+        (["simulate", "raft", "--events", "500"], "election_safety"),
+        (["simulate", "etcd"], "members_agree"),
+        (["simulate", "cluster", "--masters", "1", "--nodes", "2"], "convergence"),
+        (["prove", "election", "--property", "release_only_own", "--jobs", "1"], "release_only_own"),
+        (["interaction", str(min(ROOT.glob("conformance/systems/raft/interaction/testdata/*.txt")))], "ExpectedOutput"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else value[0],
+)
+def test_every_engine_counts_and_requires(command: list[str], name: str) -> None:
+    done = commands.run([*command, "--require", name, "--require", f"{name}x"])
+    assert done.returncode == 2
+    assert " checked, " in done.stdout.splitlines()[0]
+    assert f"did you mean {name}" in done.stdout
+    assert f"{name} is required" not in done.stdout
+
+
+def test_a_simulation_without_a_leader_has_not_checked_elections() -> None:
+    outcome = kubeproof.simulate(events=1).require("monotone_term")
+    with pytest.raises(AssertionError, match="election_safety is required, but was not checked: no leader was elected"):
+        outcome.require("monotone_term", "election_safety")
+
+
+def test_rewritten_output_is_not_checked(tmp_path: Path) -> None:
+    (tmp_path / "a.txt").write_text("add-nodes 1\n----\n")
+    assert results("interaction", "--rewrite", "a.txt", "--require", "ExpectedOutput", folder=tmp_path)[0] == 2
+
+
+def test_a_requirement_applies_to_the_subjects_that_have_the_property(tmp_path: Path, lacking: str) -> None:
+    def verdicts(name: str) -> tuple[int, list[str]]:
+        code, found = results("check", TRACE, "watch.ndjson", "--require", name, folder=tmp_path)
+        return code, [each["verdict"] for each in found]
+
+    assert verdicts("election_safety") == (0, ["holds", "holds"])
+    assert verdicts(lacking) == (2, ["holds", "unknown"])
+    assert verdicts("election_safty") == (2, ["holds", "holds", "unknown"])
+
+
+def test_a_violation_stays_one() -> None:
+    assert results("check", str(ROOT / "traces/bad-vote-not-stored.ndjson"), "--require", "other")[0] == 1
+
+
+def test_verify_applies_requirements_to_resumed_results(tmp_path: Path, lacking: str) -> None:
+    table = '[tool.kubeproof]\ncheck = ["watch.ndjson"]\n'
+    (tmp_path / "pyproject.toml").write_text(f'{table}explore = ["raft-crash"]\n')
+    code, (first, _) = results("verify", "--time-limit", "1", folder=tmp_path)
+    assert (code, first["verdict"]) == (2, "holds")
+    (tmp_path / "pyproject.toml").write_text(f'{table}require = ["{lacking}"]\n')
+    code, (second,) = results("verify", folder=tmp_path)
+    assert (code, second["verdict"], second["seconds"]) == (2, "unknown", first["seconds"])
+
+
+@pytest.mark.parametrize("table", ["", 'require = ["a"]', 'check = ["*.log"]', 'nodes = [{command = "a", scenarios = []}]'])
+def test_verify_of_nothing_is_invalid(tmp_path: Path, table: str) -> None:
+    (tmp_path / "pyproject.toml").write_text(f"[tool.kubeproof]\n{table}\n")
+    assert results("verify", folder=tmp_path)[0] == 3
+
+
+def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
+    files = "--junit", "a.xml", "--sarif", "a.sarif", "--report", "a.html"
+    _, found = results("check", TRACE, "watch.ndjson", "--require", lacking, *files, folder=tmp_path)
+    counts = [counted(Result("", "", Verdict.HOLDS, details=each)) for each in found]
+    cases = ElementTree.parse(tmp_path / "a.xml").findall("testcase")
+    assert [count in (case[0].text or "") for count, case in zip(counts, cases, strict=True)] == [True, True]
+    assert all(count in (tmp_path / "a.html").read_text() for count in counts)
+    (run,) = json.loads((tmp_path / "a.sarif").read_text())["runs"]
+    assert counts[1] in run["results"][0]["message"]["text"]
+    assert "election_safety" in run["properties"]["subjects"][0]["checked"]
+
+
+def test_sarif_has_uris_and_described_rules(tmp_path: Path) -> None:
+    results("check", "a:b #1%.log", "/missing/a b", "--sarif", "a.sarif", folder=tmp_path)
+    (run,) = json.loads((tmp_path / "a.sarif").read_text())["runs"]
+    uris = [each["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] for each in run["results"]]
+    assert uris == ["a%3Ab%20%231%25.log", "file:///missing/a%20b"]
+    (rule,) = run["tool"]["driver"]["rules"]
+    assert all(rule[name]["text"] for name in ("shortDescription", "fullDescription", "help"))
+
+
+@pytest.mark.parametrize(("name", "code", "said"), [("election_safety", 0, "2 passed"), ("", 1, "1 failed"), ("typo", 1, "typo")])
+def test_the_plugin_requires(tmp_path: Path, lacking: str, name: str, code: int, said: str) -> None:
+    (tmp_path / "pyproject.toml").write_text(f'[tool.kubeproof]\nrequire = ["{name or lacking}"]\n')
+    tests = [f"@pytest.mark.kubeproof({path!r})\ndef test_{n}(): ..." for n, path in enumerate((TRACE, "watch.ndjson"))]
+    (tmp_path / "test_mine.py").write_text("\n".join(["import pytest", *tests]))
+    done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, said in done.stdout) == (code, True), done.stdout
