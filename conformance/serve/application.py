@@ -8,6 +8,7 @@ from hmac import compare_digest
 from typing import Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
+from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -49,6 +50,8 @@ class Application:
     async def __call__(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
         """Serve one request."""
         headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in scope["headers"]}
+        for name in UNUSED_CREDENTIALS:
+            headers.pop(name, None)
         url = f"{scope['raw_path'].decode('latin-1')}?{scope['query_string'].decode('latin-1')}".rstrip("?")
         try:
             if not headers.get("authorization"):

@@ -17,6 +17,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.private_files import make_private
 
 VALID = timedelta(days=365)
 SKEW = timedelta(hours=1)
@@ -89,5 +90,6 @@ def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, toke
         raise InvalidInput("--kubeconfig", None, f"cannot write {path}: {error.strerror}") from None
     if present.strip() and not present.startswith(MARK.encode()):
         raise InvalidInput("--kubeconfig", None, f"{path} exists, and was not written by kubeproof serve")
+    make_private(path, "--kubeconfig")
     with replacing(str(path), "--kubeconfig") as file:
         file.write((MARK + yaml.safe_dump(content, sort_keys=False)).encode())

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from itertools import count
 
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording
+from kubeproof.conformance.serve.run_file import rejected
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.errors import internal_error
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -36,24 +39,58 @@ class Clock:
 
 
 class Handler:
-    """Clients over HTTP and the components of the control plane use the same one."""
+    """Clients over HTTP and the components of the control plane use the same one.
+
+    If a change cannot be saved or recorded, the server must end, as etcd does. Its memory has a write that it has not
+    acknowledged, so from then on no client gets a state or an event.
+    """
 
     def __init__(self, server: Alone, clock: Clock, save: Callable[[], None], recording: Recording) -> None:
         self._server, self._clock, self._save, self._recording = server, clock, save, recording
         self._numbers = count()
+        self._failure: InvalidInput | None = None
+        self._has_failed = asyncio.Event()
 
     def handle(self, request: Request) -> tuple[int, Response]:
         """Answer a request. Returns its number, too, by which a Run connects what belongs together."""
         number = next(self._numbers)
-        self._recording.request(number, self._clock.read(), request)
+        if self._failure is None:
+            with self._writing():
+                now = self._clock.read()
+                response = self._response(request)
+                self._recording.request(number, now, rejected(request) if response.code == 401 else request)
+                self._recording.response(number, response)
+                return number, response
+        return number, Response(500, internal_error(str(self._failure)).status())
+
+    def require_intact(self) -> None:
+        """Raise InvalidInput if a file could not be written."""
+        if self._failure:
+            raise self._failure
+
+    async def until_failure(self) -> None:
+        """Wait until a file cannot be written, and raise InvalidInput."""
+        await self._has_failed.wait()
+        self.require_intact()
+
+    def _response(self, request: Request) -> Response:
         try:
             response = self._server.handle(request)
-            self._save()
+        except InvalidInput:  # the store also saves by itself, when much has changed
+            raise
         except Exception as error:
             note_error(f"{request.method} {request.path}", error)
             response = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
-        self._recording.response(number, response)
-        return number, response
+        self._save()
+        return response
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except InvalidInput as failure:
+            self._failure = failure
+            self._has_failed.set()
 
     async def answer(self, request: Request) -> tuple[int, Response]:
         """As `handle`. A request for a version that the store has not reached waits for it, but not for long."""
@@ -72,15 +109,20 @@ class Handler:
 
     def events(self, number: int, watch: Watch, *, with_bookmark: bool = False) -> list[Event]:
         """The events of the watch that a request has opened, since the last call."""
+        if self._failure:
+            return []
         now = self._clock.read()
         events = watch.take(now)
         if with_bookmark and not watch.has_ended:
             events.append(watch.bookmark(now))
-        self._recording.events(number, self._clock.time, events)
+        with self._writing():
+            self._recording.events(number, self._clock.time, events)
         return events
 
     def compact(self, revision: int) -> None:
         """Remove the states of the store before a revision."""
-        self._recording.compaction(revision)
-        self._server.run(compact(revision))
-        self._save()
+        if self._failure is None:
+            with self._writing():
+                self._recording.compaction(revision)
+                self._server.run(compact(revision))
+                self._save()

@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.notes import note
 from kubeproof.impl.store import Server
 from kubeproof.impl.store.backend import Backend, Bucket, Committed, LeaseRecord
 from kubeproof.impl.store.records import KeyValue, Revision
 
 FILE = "store.ndjson"
+BEFORE_COMMIT = re.compile(rb"(?=\{)")
+"""Only the commit itself is a JSON object: records are lists, and their keys and values are in base64."""
 
 
 class Commit(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
@@ -27,62 +32,83 @@ class Commit(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
 
 
 class Journal:
-    """A store whose changes are on disk before they are answered. Use `close` at the end."""
+    """A store whose changes are on disk before they are acknowledged. Use `close` at the end."""
 
     def __init__(self, folder: str) -> None:
         """Open or make the folder. Raises InvalidInput if it cannot be used, or another server uses it."""
-        path = Path(folder) / FILE
-        try:
-            path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            self._lock = os.open(path.parent, os.O_RDONLY)
-            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            committed = _read(path)
-            with replacing(str(path), "--data") as file:  # without what was overwritten or compacted
-                _write(file, Commit(list(committed.key), list(committed.meta), list(committed.lease)))
-            self._file = path.open("ab", buffering=0)
-        except BlockingIOError:
-            raise InvalidInput("--data", None, f"{folder} is used by another server") from None
-        except OSError as error:
-            raise InvalidInput("--data", None, f"cannot use {folder}: {error.strerror or error}") from error
-        self.store = Server.alone(backend=Backend(committed=committed))
-        self._note = self.store.backend.on_commit
+        self._path = path = Path(folder) / FILE
+        with ExitStack() as opened:
+            try:
+                path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+                lock = os.open(path.parent, os.O_RDONLY)
+                opened.callback(os.close, lock)
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                committed = _read(path)
+                _replace(path, Commit(list(committed.key), list(committed.meta), list(committed.lease)))
+                os.fsync(lock)  # the folder has the name of the new file
+                self._file = os.open(path, os.O_WRONLY | os.O_APPEND)
+                opened.callback(os.close, self._file)
+            except BlockingIOError:
+                raise InvalidInput("--data", None, f"{folder} is used by another server") from None
+            except OSError as error:
+                raise InvalidInput("--data", None, f"cannot use {folder}: {error.strerror or error}") from error
+            self.store = Server.alone(backend=Backend(committed=committed))
+            self._opened = opened.pop_all()
+        self._on_commit = self.store.backend.on_commit
         self.store.backend.on_commit = self._append
 
     def sync(self) -> None:
-        """Write to disk what has changed."""
+        """Write to disk what has changed. Raises InvalidInput, after which `store` is ahead of the disk and must not be used."""
         if self.store.backend.key.before or self.store.backend.lease.before:
             self.store.backend.commit()
 
     def close(self) -> None:
         """Let other servers use the folder."""
-        self._file.close()
-        os.close(self._lock)
+        self._opened.close()
 
     def _append(self) -> None:
-        if self._note is not None:
-            self._note()
-        backend = self.store.backend
-        _write(self._file, Commit(_changes(backend.key), _changes(backend.meta), _changes(backend.lease)))
-        os.fsync(self._file.fileno())
+        if self._on_commit is not None:
+            self._on_commit()
+        backend, size = self.store.backend, os.fstat(self._file).st_size
+        try:
+            _write(self._file, Commit(_changes(backend.key), _changes(backend.meta), _changes(backend.lease)))
+        except OSError as error:
+            with suppress(OSError):  # after a failed fsync the file may have all of the commit, which is rejected
+                os.ftruncate(self._file, size)
+                os.fsync(self._file)
+            problem = f"cannot write {self._path}: {error.strerror or error}"
+            raise InvalidInput("--data", None, f"{problem}; it has every acknowledged write for the next start") from error
 
 
 def _changes(bucket: Bucket[Any, Any]) -> list[tuple[Any, Any]]:
     return [(key, bucket.now.get(key)) for key in sorted(bucket.before)]
 
 
-def _write(file: BinaryIO | Any, commit: Commit) -> None:
-    file.write(msgspec.json.encode(commit) + b"\n")
+def _write(file: int, commit: Commit) -> None:
+    """Return when the whole commit is on disk. On a disk that is nearly full, write(2) takes a part and reports no error."""
+    rest = memoryview(msgspec.json.encode(commit) + b"\n")
+    while rest:
+        rest = rest[os.write(file, rest) :]
+    os.fsync(file)
+
+
+def _replace(path: Path, commit: Commit) -> None:
+    """Replace the file by one with a single commit, which only its owner can read. A crash leaves the old or the new one."""
+    new = path.with_name(f".{path.name}.new")
+    new.unlink(missing_ok=True)
+    file = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    try:
+        _write(file, commit)
+        new.replace(path)
+    finally:
+        os.close(file)
+        new.unlink(missing_ok=True)
 
 
 def _read(path: Path) -> Committed:
-    """Read the file. Its last line may be incomplete: the server was killed before it answered."""
+    """The state after all commits of the file."""
     buckets: tuple[dict[Any, Any], dict[Any, Any], dict[Any, Any]] = ({}, {}, {})
-    lines = path.read_bytes().split(b"\n")[:-1] if path.exists() else []
-    for number, line in enumerate(lines, 1):
-        try:
-            commit = msgspec.json.decode(line, type=Commit)
-        except msgspec.MsgspecError as error:
-            raise InvalidInput(str(path), number, f"expected a commit of a store: {error}") from None
+    for commit in _commits(path) if path.exists() else ():
         changes: tuple[list[tuple[Any, Any]], ...] = (commit.key, commit.meta, commit.lease)
         for bucket, changed in zip(buckets, changes, strict=True):
             for key, value in changed:
@@ -91,3 +117,23 @@ def _read(path: Path) -> Committed:
                 else:
                     bucket[key] = value
     return Committed(*(tuple(sorted(bucket.items())) for bucket in buckets))
+
+
+def _commits(path: Path) -> Iterator[Commit]:
+    """The complete commits of the file. Raises InvalidInput if it has anything but commits and beginnings of commits.
+
+    The last one is cut off if the server was killed before it responded. Earlier versions went on after a short write, so a line
+    of theirs may have commits that are cut off before a complete one.
+    """
+    *lines, unended = path.read_bytes().split(b"\n")
+    for number, line in enumerate([*lines, unended], 1):
+        parts = [part for part in BEFORE_COMMIT.split(line) if part]
+        for place, part in enumerate(parts, 1):
+            try:
+                yield msgspec.json.decode(part, type=Commit)
+            except msgspec.MsgspecError as error:
+                if number > len(lines):
+                    continue
+                if place == len(parts) or not (part == b"{" or part.startswith(b'{"')):
+                    raise InvalidInput(str(path), number, f"expected a commit of a store: {error}") from None
+                note(f"{path}:{number}: an earlier version has written a commit only in part; its changes are lost")

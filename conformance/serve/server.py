@@ -15,7 +15,6 @@ from secrets import randbits, token_urlsafe
 from typing import NamedTuple
 
 from kubeproof.conformance.record.interruption import ended_by_signals
-from kubeproof.conformance.record.output import open_named
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS, Components
 from kubeproof.conformance.serve.credentials import NAME, certificate, write_kubeconfig
@@ -23,6 +22,7 @@ from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.recording import Recording
+from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start
@@ -59,7 +59,7 @@ def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
             stack.callback(journal.close)
         store = journal.store if journal else Server.alone()
         clock, seed = Clock(_now), randbits(SEED_BITS)
-        output = stack.enter_context(open_named("--out", options.out)) if options.out else None
+        output = stack.enter_context(open_run(options.out))
         recording = Recording(output, run_events.Options(seed=seed, time=clock.time, revision=store.store.revision))
         alone = Alone(clock, Random(seed), store)
         save = journal.sync if journal else _nothing
@@ -73,9 +73,10 @@ def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
         components = Components(options.components(identity.certificate.decode()), handler, time.time)
         for _ in components.sync():
             pass
+        handler.require_intact()
 
         async def beside() -> None:
-            await asyncio.gather(components.run(), _compact(handler, alone))
+            await asyncio.gather(components.run(), _compact(handler, alone), handler.until_failure())
 
         serve_https(Application(handler, token), [listener], identity, folder, lambda: ready(url, kubeconfig), beside)
 

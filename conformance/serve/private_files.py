@@ -1,0 +1,21 @@
+"""Files with tokens or Secrets are for their owner only, also those that were there before."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from kubeproof.conformance.run.verdict import InvalidInput
+
+OTHERS = 0o077
+
+
+def make_private(path: str | Path, option: str) -> None:
+    """Take all permissions from other users. Pipes and devices stay as they are. Raises InvalidInput, which names the option."""
+    file = Path(path)
+    try:
+        if file.is_file() and file.stat().st_mode & OTHERS:
+            file.chmod(0o600)
+    except OSError as error:
+        raise InvalidInput(
+            option, None, f"cannot hide {path} from other users: {error.strerror}; name a file that you own"
+        ) from None

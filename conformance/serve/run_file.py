@@ -1,0 +1,59 @@
+"""The file of `--out`. It has the Secrets of this cluster, so only its owner may read it, and no credentials of others."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from io import FileIO
+
+from kubeproof.conformance.record.output import is_standard_output, open_named
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.private_files import make_private
+from kubeproof.impl.apiserver.messages import Request
+
+UNUSED_CREDENTIALS = ("cookie", "proxy-authorization", "sec-websocket-protocol")
+"""Headers that the server does not read, and in which clients send credentials."""
+
+
+class RunFile:
+    """Takes the lines of a Run."""
+
+    def __init__(self, path: str, file: FileIO) -> None:
+        self._path, self._file = path, file
+        self.failure: InvalidInput | None = None
+
+    def write(self, line: bytearray, /) -> None:
+        """Append to the Run. Raises InvalidInput, also for all later lines: a Run with a gap would be checked as a wrong one."""
+        if self.failure is None:
+            try:
+                self._file.write(line)
+                return
+            except OSError as error:
+                self.failure = InvalidInput("--out", None, f"cannot write {self._path}: {error.strerror or error}")
+        raise self.failure
+
+
+@contextmanager
+def open_run(path: str | None) -> Iterator[RunFile | None]:
+    """Open the file, if there is a path. Raises InvalidInput, also at the end if a line could not be written."""
+    if not path:
+        yield None
+        return
+    mask = os.umask(0o077)  # a later chmod would not close the file for a process that has opened it meanwhile
+    try:
+        file = open_named("--out", path)
+    finally:
+        os.umask(mask)
+    with file:
+        if not is_standard_output(path):
+            make_private(path, "--out")
+        run = RunFile(path, file)
+        yield run
+    if run.failure:
+        raise run.failure
+
+
+def rejected(request: Request) -> Request:
+    """What a Run has of a request whose token is rejected, which may be meant for another cluster. It gets 401, too."""
+    return request._replace(headers={**request.headers, "authorization": "rejected"}, body=b"")
