@@ -11,19 +11,20 @@ from contextlib import ExitStack
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from secrets import token_urlsafe
+from secrets import token_hex, token_urlsafe
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.record.interruption import ended_by_signals
-from kubeproof.conformance.record.output import open_named
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS
 from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.pace import Pace, note_fault
+from kubeproof.conformance.serve.run_file import open_run, rejected
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.tokens import is_signed
 from kubeproof.impl.apiserver.watch import Event
 from kubeproof.impl.control_plane.connection import RemoteWatch
 
@@ -70,11 +71,14 @@ class OpenWatch:
 class Master:
     """Answers the requests of clients at the port of one master (application.py, Answers)."""
 
-    def __init__(self, cluster: LiveCluster, number: int, changed: Callable[[], None]) -> None:
-        self._cluster, self._number, self._changed = cluster, number, changed
+    def __init__(self, cluster: LiveCluster, number: int, changed: Callable[[], None], token_key: str) -> None:
+        self._cluster, self._number, self._changed, self._token_key = cluster, number, changed, token_key
 
     async def answer(self, request: Request) -> tuple[int, Response]:
         """Wait for the response to a request."""
+        credentials = request.headers.get("authorization")
+        if credentials and not is_signed(credentials.partition(" ")[2].strip(), self._token_key):
+            request = rejected(request)  # the Run has the request before the server has rejected it
         response: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
         number = self._cluster.ask(self._number, request, partial(_set, response))
         self._changed()
@@ -117,8 +121,9 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         numbers = range(options.plan.masters)
         listeners = [stack.enter_context(listen(options.address, options.port and options.port + number)) for number in numbers]
         begin_s = round(time.time() - ELECTED_MS / 1000, 3)
-        file = stack.enter_context(open_named("--out", options.out)) if options.out else None
-        cluster = LiveCluster(options.plan, Live(begin_s, options.without), file, note_fault)
+        file = stack.enter_context(open_run(options.out))
+        token_key = token_hex(32)  # one from the seed would be that of every other server with this seed
+        cluster = LiveCluster(options.plan, Live(begin_s, options.without, token_key), file, note_fault)
         cluster.world.run(ELECTED_MS)
         urls = {f"cp-{number}": url_of(listener) for number, listener in enumerate(listeners, 1)}
         identity, token = certificate(options.address, datetime.now(UTC)), token_urlsafe(32)
@@ -126,7 +131,7 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         write_kubeconfig(kubeconfig, urls, identity.certificate, token)
         pace = Pace(cluster.world)
         ports = [listener.getsockname()[1] for listener in listeners]
-        masters = [Master(cluster, number, pace.look) for number in numbers]
+        masters = [Master(cluster, number, pace.look, token_key) for number in numbers]
         front = Front({port: Application(master, token) for port, master in zip(ports, masters, strict=True)})
         serve_https(front, listeners, identity, folder, lambda: ready(urls, kubeconfig), pace.run)
         cluster.stop()

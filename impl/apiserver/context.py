@@ -32,6 +32,8 @@ class Context:
     bugs: Bugs = NO_BUGS
     awaited_version: int = 0
     """The version that the server must have seen for a better answer."""
+    token_key: str = ""
+    """The key with which a new cluster signs tokens, in hexadecimal. If it is empty, it comes from `random`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -51,7 +51,7 @@ def issue(account: Object, bound: Object, audiences: Collection[str], seconds: i
         "sub": f"system:serviceaccount:{metadata['namespace']}:{metadata['name']}",
     }
     content = f"{_encoded(HEADER)}.{_encoded(claims)}"
-    return f"{content}.{_signature(content, (yield from _secret(context)))}"
+    return f"{content}.{_signature(content, (yield from _key(context)))}"
 
 
 def reference(value: Object) -> Object:
@@ -72,15 +72,17 @@ def user_of(token: str, audiences: Collection[str], context: Context) -> Operati
     return accepted[key][1:]
 
 
-def _checked(token: str, audiences: Collection[str], context: Context) -> Operation[tuple[User, list[str]]]:
+def is_signed(token: str, key: str) -> bool:
+    """Whether a token was issued with this key."""
     content, _, signature = token.rpartition(".")
-    try:
-        claims = json.loads(urlsafe_b64decode(content.partition(".")[2] + "=="))
-        is_own = token.isascii() and claims["iss"] == ISSUER
-    except (ValueError, LookupError, TypeError, RecursionError):
-        is_own = False
-    if not is_own or not hmac.compare_digest(signature.encode(), _signature(content, (yield from _secret(context))).encode()):
+    return token.isascii() and hmac.compare_digest(signature, _signature(content, key))
+
+
+def _checked(token: str, audiences: Collection[str], context: Context) -> Operation[tuple[User, list[str]]]:
+    found = yield from storage.get(KEY, ignore_not_found=True)
+    if not found or not is_signed(token, found["secret"]):
         raise InvalidToken("invalid bearer token")
+    claims = json.loads(urlsafe_b64decode(token.split(".")[1] + "=="))
     common = [each for each in claims["aud"] if each in audiences]
     if not common:
         own, wanted = [" ".join(f'"{each}"' for each in names) for names in (claims["aud"], audiences)]
@@ -133,18 +135,19 @@ def _user(claims: Object) -> User:
     return User(claims["sub"], private["serviceaccount"]["uid"], groups, shown)
 
 
-def _secret(context: Context) -> Operation[bytes]:
+def _key(context: Context) -> Operation[str]:
+    """The key of the cluster, which the first token creates."""
     found = yield from storage.get(KEY, ignore_not_found=True)
     if not found:
         try:
-            found = yield from storage.create(KEY, {"secret": f"{context.random.getrandbits(256):064x}"})
+            found = yield from storage.create(KEY, {"secret": context.token_key or f"{context.random.getrandbits(256):064x}"})
         except storage.AlreadyExists:
             found = yield from storage.get(KEY)
-    return bytes.fromhex(found["secret"])
+    return str(found["secret"])
 
 
-def _signature(content: str, secret: bytes) -> str:
-    return urlsafe_b64encode(hmac.digest(secret, content.encode(), "sha256")).decode().rstrip("=")
+def _signature(content: str, key: str) -> str:
+    return urlsafe_b64encode(hmac.digest(bytes.fromhex(key), content.encode(), "sha256")).decode().rstrip("=")
 
 
 def _encoded(value: Any) -> str:

@@ -92,13 +92,14 @@ class ApiServerProcess(Process):
         bugs: Bugs = NO_BUGS,
         compaction_s: float = COMPACTION_S,
         history: int = HISTORY_LIMIT,
+        token_key: str = "",
     ) -> None:
         """It remembers `history` changes of each kind."""
         super().__init__(name, machine, connections)
         self.bugs, self.address, self._compaction_s, self._history = bugs, address, compaction_s, history
         self.api: ApiServer | None = None
         """None while it reads the store."""
-        self._stores, self._observer = stores, observer
+        self._stores, self._observer, self._token_key = stores, observer, token_key
         self._random = Random(machine.world.stream(name).below(2**53))
         self.behind_s = 0.0
         """How late it sees the changes of the store."""
@@ -161,7 +162,7 @@ class ApiServerProcess(Process):
         self._do(register(self.address, self._context()), lambda _: None)
 
     def _context(self) -> Context:
-        return Context(timestamp(self.machine.wall), self._random, bugs=self.bugs)
+        return Context(timestamp(self.machine.wall), self._random, bugs=self.bugs, token_key=self._token_key)
 
     # ---- messages
 

@@ -99,6 +99,8 @@ class Options(NamedTuple):
     """Whether members of etcd may apply entries later than they commit them (MemberOptions)."""
     raft_bugs: RaftBugs = RaftBugs()
     """Those of etcd's Raft library."""
+    token_key: str = ""
+    """The key that signs tokens of service accounts, in hexadecimal. If it is empty, it comes from the seed."""
 
 
 class Cluster:
@@ -167,6 +169,7 @@ class Cluster:
             bugs,
             versions_s,
             self.options.flags.history,
+            token_key=self.options.token_key,
         )
 
     def _components(self, number: int) -> list[Elected]:

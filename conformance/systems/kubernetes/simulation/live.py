@@ -33,6 +33,8 @@ class Live(Struct, frozen=True):
     """The time of all clocks at the beginning."""
     without: tuple[str, ...] = ()
     """Components that run elsewhere, by the names of their leases."""
+    token_key: str = ""
+    """The key that signs tokens of service accounts. If it is empty, it comes from the seed."""
 
 
 def unseen(_name: str, _where: str, _seconds: int) -> None:
@@ -64,7 +66,7 @@ class LiveCluster:
         self.world = World(plan.seed)
         self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
         is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
-        options = Options(plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without)
+        options = Options(plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key)
         self._cluster = Cluster(self.world, options, self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
