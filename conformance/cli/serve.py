@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import resource
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
@@ -17,17 +18,21 @@ from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.extras import how_to_get
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.serve.etcd.tls import Tls
     from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 
 NODES_MAX = 250
 """Each node has a number, which is a part of the addresses of its pods."""
+OPEN_MAX = 10_240
+"""The limit of open files that macOS accepts where its hard limit is infinite."""
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"
+OF_ETCD = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
 MEANINGS = {
-    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "bugs"},
+    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "bugs", *OF_ETCD},
     "--masters": {"masters", "nodes", "without", "chaos", "seed", "address", "port", "kubeconfig", "out", "bugs"},
 }
 """The parameters that have a meaning with these options."""
-NEED = {"bugs": "--masters or --etcd", "chaos": "--masters", "seed": "--masters"}
+NEED = {"bugs": "--masters or --etcd", "chaos": "--masters", "seed": "--masters", **dict.fromkeys(OF_ETCD, "--etcd")}
 """The parameters that have none without them."""
 
 
@@ -75,6 +80,13 @@ def _extra_needed() -> Iterator[None]:
 @click.option(
     "--bug", "bugs", multiple=True, metavar="NAME", help="With --masters or --etcd: switch on a documented bug. Repeatable."
 )
+@click.option("--cert-file", metavar="FILE", help="With --etcd: serve TLS with this certificate.")
+@click.option("--key-file", metavar="FILE", help="With --etcd: the key of the certificate.")
+@click.option(
+    "--trusted-ca-file", metavar="FILE", help="With --etcd: require client certificates that this authority has signed."
+)
+@click.option("--client-cert-auth", is_flag=True, help="With --etcd: require client certificates. It needs --trusted-ca-file.")
+@click.option("--allow-unauthenticated", is_flag=True, help="With --etcd: serve other machines without client certificates.")
 @click.pass_context
 def serve(
     context: click.Context,
@@ -93,6 +105,11 @@ def serve(
     seed: int,
     etcd: bool,
     bugs: tuple[str, ...],
+    cert_file: str | None,
+    key_file: str | None,
+    trusted_ca_file: str | None,
+    client_cert_auth: bool,
+    allow_unauthenticated: bool,
 ) -> int:
     """Serve a small cluster over HTTPS, for kubectl and other clients.
 
@@ -106,13 +123,17 @@ def serve(
       kubeproof serve --etcd                          print the etcdctl command to use
     """
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)
+    _raise_limit_of_open_files()
     plan = None
     if masters:
         from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
 
         plan = plan_of(masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos")
     if etcd:
-        return _serve_etcd(plan, address, port, out, bugs)
+        from kubeproof.conformance.serve.etcd.tls import read_tls
+
+        tls = read_tls(cert_file, key_file, trusted_ca_file, client_cert_auth=client_cert_auth)
+        return _serve_etcd(plan, address, port, out, bugs, tls, allow_unauthenticated)
     if plan:
         _serve_masters(plan, without, address, port, kubeconfig, out)
         return 0
@@ -131,6 +152,16 @@ def serve(
             options = options._replace(components=partial(components.control_plane, nodes, Random(), configuration, without))
         server.serve(options, ready)
     return 0
+
+
+def _raise_limit_of_open_files() -> None:
+    """Each watch has a connection, and the soft limit of macOS is 256. Go's runtime raises it, too, for etcd and Kubernetes."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for wanted in (hard, OPEN_MAX):
+        if wanted > soft >= 0:
+            with suppress(ValueError, OSError):
+                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+                return
 
 
 def _reject_unused(context: click.Context, mode: str | None) -> None:
@@ -160,16 +191,25 @@ def _serve_masters(
     masters.serve(masters.Options(plan, without, address, port, kubeconfig, out), ready)
 
 
-def _serve_etcd(plan: Plan | None, address: str, port: int, out: str | None, bugs: tuple[str, ...]) -> int:
+def _serve_etcd(
+    plan: Plan | None,
+    address: str,
+    port: int,
+    out: str | None,
+    bugs: tuple[str, ...],
+    tls: Tls | None,
+    allows_unauthenticated: bool,
+) -> int:
     """Serve the store. The exit code is 1 if it panics."""
     with _extra_needed():
         from kubeproof.conformance.serve.etcd import server
 
     def ready(urls: Sequence[str]) -> None:
         verb = "are" if len(urls) > 1 else "is"
-        click.echo(f"{' '.join(urls)} {verb} ready: etcdctl --endpoints {','.join(urls)} endpoint status")
+        files = "" if tls is None else " --cacert FILE" if tls.trusted is None else " --cacert FILE --cert FILE --key FILE"
+        click.echo(f"{' '.join(urls)} {verb} ready: etcdctl --endpoints {','.join(urls)}{files} endpoint status")
 
-    panic = server.serve(server.Options(address, port, out, bugs, plan), ready)
+    panic = server.serve(server.Options(address, port, out, bugs, plan, tls, allows_unauthenticated), ready)
     if panic:
         click.echo(f"kubeproof serve: the store has panicked: {printable(panic)}", err=True)
     return 1 if panic else 0

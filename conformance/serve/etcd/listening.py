@@ -6,6 +6,7 @@ import grpc
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.etcd.service import Service
+from kubeproof.conformance.serve.etcd.tls import Tls
 from kubeproof.impl.store.sizes import MAX_REQUEST_BYTES
 from kubeproof.impl.store.watch_fragments import OVERHEAD_BYTES
 
@@ -13,7 +14,7 @@ PING_MS = 5000
 """Clients may send a ping each 5 seconds. kube-apiserver does so while nothing happens (etcd: --grpc-keepalive-min-time)."""
 
 
-def listen(address: str, port: int) -> tuple[grpc.aio.Server, str]:
+def listen(address: str, port: int, tls: Tls | None = None) -> tuple[grpc.aio.Server, str]:
     """Listen on a port; 0 is any free one. Returns the server and its URL. Raises InvalidInput."""
     server = grpc.aio.server(
         options=[
@@ -26,7 +27,10 @@ def listen(address: str, port: int) -> tuple[grpc.aio.Server, str]:
     )
     host = f"[{address}]" if ":" in address else address
     try:
-        return server, f"http://{host}:{server.add_insecure_port(f'{host}:{port}')}"
+        if tls is None:
+            return server, f"http://{host}:{server.add_insecure_port(f'{host}:{port}')}"
+        credentials = grpc.ssl_server_credentials([(tls.key, tls.certificate)], tls.trusted, tls.trusted is not None)
+        return server, f"https://{host}:{server.add_secure_port(f'{host}:{port}', credentials)}"
     except RuntimeError:
         raise InvalidInput("--port", None, f"cannot listen on {address}, port {port}") from None
 

@@ -6,15 +6,15 @@ import asyncio
 import signal
 import time
 from collections.abc import Callable, Collection, Sequence
-from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kubeproof.conformance.record.output import open_named
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.serve.etcd.listening import listen, start
 from kubeproof.conformance.serve.etcd.member import RunningMember
 from kubeproof.conformance.serve.etcd.service import Service
+from kubeproof.conformance.serve.etcd.tls import Tls, require_protected
 from kubeproof.conformance.serve.pace import Pace
+from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.etcd.recording import Recording
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.etcd.bugs import Bugs as EtcdBugs
@@ -45,12 +45,17 @@ class Options(NamedTuple):
     out: str | None = None
     bugs: tuple[str, ...] = ()
     plan: Plan | None = None
+    tls: Tls | None = None
+    allows_unauthenticated: bool = False
+    """Whether clients of other machines need no certificate."""
 
 
 def serve(options: Options, ready: Ready) -> str | None:
     """Serve until SIGTERM or Ctrl-C. Returns the message if a member panics that is alone, else None. Raises InvalidInput."""
+    if not options.allows_unauthenticated:
+        require_protected(options.address, options.tls)
     member = member_options(options.bugs)
-    with open_named("--out", options.out) if options.out else nullcontext() as file:
+    with open_run(options.out) as file:
         plan = options.plan._asdict() if options.plan else {"bugs": options.bugs}
         begun = time.monotonic()
         recording = Recording(
@@ -74,7 +79,7 @@ def member_options(bugs: Collection[str]) -> MemberOptions:
 
 async def _serve_one(options: Options, settings: MemberOptions, recording: Recording, ready: Ready) -> str | None:
     ended = _until_signal()
-    server, url = listen(options.address, options.port)
+    server, url = listen(options.address, options.port, options.tls)
     member = RunningMember(settings, url, lambda: time.monotonic_ns() // 1_000_000, lambda panic: _end(ended, panic))
     recording.write("start", "m1")
     await start(server, Service("m1", member, recording))
@@ -93,7 +98,7 @@ async def _serve_members(options: Options, plan: Plan, recording: Recording, rea
     from kubeproof.conformance.serve.etcd.members import Members
 
     ended = _until_signal()
-    listening = [listen(options.address, options.port and options.port + number) for number in range(plan.masters)]
+    listening = [listen(options.address, options.port and options.port + number, options.tls) for number in range(plan.masters)]
     cluster = Members(plan, lambda name, where, seconds: recording.write("fault", where, name=name, seconds=seconds))
     pace = Pace(cluster.world)
     for number, ((server, _), member) in enumerate(zip(listening, cluster.members(pace.look), strict=True), 1):
