@@ -2,45 +2,73 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable, Mapping
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from random import Random
+from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.schedule.objects import Found, by_resource, read_objects
-from kubeproof.impl.apiserver.alone import Alone
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.conformance.schedule.admission import admitted
+from kubeproof.conformance.schedule.objects import Found, Lists, by_resource, kind_of, read_objects
 from kubeproof.impl.apiserver.strategy import Object
 
-Lists = Mapping[str, list[Object]]
-"""The objects of a cluster by resource."""
 CREATORS = ("Deployment", "ReplicaSet", "StatefulSet", "ReplicationController", "Job", "CronJob")
 """Kinds whose objects have the template of a pod."""
-NOW = "2026-01-01T00:00:00Z"
-HEADERS = {"accept": "application/json", "content-type": "application/json", "user-agent": "kubeproof"}
 
 
-def find_pod(wanted: str, cluster: Iterable[Found], limits: Limits) -> tuple[Object, Lists]:
-    """The pod in the file `wanted`, or the one of the cluster with this name, and all other objects.
+class Wanted(NamedTuple):
+    """The pod to place, all other objects, and the `workload` that creates the pod, if the manifest has one."""
 
-    A pod that has a node already is placed anew, as if it were not there. Raises InvalidInput.
+    pod: Object
+    lists: Lists
+    workload: Object | None = None
+
+
+def find_pod(wanted: str, cluster: Sequence[Found], limits: Limits, ignored: Counter[str]) -> Wanted:
+    """The pod in the file `wanted`, or the one of the cluster with this name. Raises InvalidInput.
+
+    A pod that has a node already is placed anew, as if it were not there. What is omitted of the file counts as `ignored`.
     """
-    if wanted == "-" or Path(wanted).is_file():
-        manifest = [*read_objects(wanted, limits)]
-        pods = [pod for pod in map(_pod_of, manifest) if pod]
-        if len(pods) != 1:
-            found = str(len(pods)) if pods else " and ".join(kind.name for kind, _ in manifest) or "none"
-            raise InvalidInput(wanted, None, f"expected one Pod, or one object that creates pods, got {found}")
-        lists = by_resource([*cluster, *[each for each in manifest if each.kind.name != "Pod"]])
-        pod = _unplaced(pods[0]) if "resourceVersion" in pods[0]["metadata"] else _as_stored(wanted, pods[0], lists)
-    else:
+    if wanted != "-" and not Path(wanted).is_file():
         lists = by_resource(cluster)
-        pod = _unplaced(_named(wanted, lists.get("pods", [])))
-    others = [each for each in lists.get("pods", []) if _key(each) != _key(pod)]
-    return pod, {**lists, "pods": others}
+        return _replacing(_unplaced(_named(wanted, lists.get("pods", []))), lists)
+    manifest = [*read_objects(wanted, limits, ignored)]
+    ignored.update(["DaemonSet.apps" for each in manifest if each.kind.name == "DaemonSet"])
+    creators = [(each, pod) for each in manifest if (pod := _pod_of(each))]
+    if len(creators) != 1:
+        found = str(len(creators)) if creators else " and ".join(kind.name for kind, _ in manifest) or "none"
+        raise InvalidInput(wanted, None, f"expected one Pod, or one object that creates pods, got {found}")
+    [(creator, pod)] = creators
+    lists = _applied(wanted, [each for each in manifest if each.kind.name != "Pod"], cluster)
+    if "resourceVersion" in pod["metadata"]:
+        return _replacing(_unplaced(pod), lists)
+    if creator.kind.name == "Pod":
+        return _replacing(admitted(wanted, creator, lists), lists)
+    if _key(pod) in map(_key, lists.get("pods", [])):  # that pod is another one, and stays
+        pod["metadata"]["generateName"] = f"{pod['metadata'].pop('name')}-"
+    return Wanted(admitted(wanted, Found(kind_of("pods"), pod), lists), lists, creator.value)
+
+
+def _applied(path: str, manifest: Sequence[Found], cluster: Sequence[Found]) -> Lists:
+    """The cluster with the objects of a manifest. A claim that exists keeps its volume, and a new one is admitted."""
+    claims = kind_of("persistentvolumeclaims")
+    existing = {_key(each) for each in by_resource(cluster).get(claims.plural, [])}
+    objects = [*cluster, *[each for each in manifest if each.kind != claims]]
+    lists = by_resource(objects)
+    for each in manifest:
+        if each.kind == claims and _key(each.value) not in existing:
+            is_saved = "resourceVersion" in each.value["metadata"] or "volumeName" in each.value["spec"]
+            objects.append(each if is_saved else Found(claims, admitted(path, each, lists)))
+    return by_resource(objects)
+
+
+def _replacing(pod: Object, lists: Lists) -> Wanted:
+    """The pod takes the place of the one with its name."""
+    return Wanted(
+        pod, {**lists, "pods": [each for each in lists["pods"] if _key(each) != _key(pod)]} if "pods" in lists else lists
+    )
 
 
 def _pod_of(found: Found) -> Object | None:
@@ -51,7 +79,8 @@ def _pod_of(found: Found) -> Object | None:
     if kind.name not in CREATORS:
         return value if kind.name == "Pod" else None
     template, own = value["spec"]["template"], value["metadata"]
-    metadata = {**(template.get("metadata") or {}), "name": own["name"], "namespace": own["namespace"]}
+    name = own.get("name") or own["generateName"].rstrip("-")
+    metadata = {**(template.get("metadata") or {}), "name": name, "namespace": own["namespace"]}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}
 
 
@@ -61,8 +90,8 @@ def _unplaced(pod: Object) -> Object:
     return pod | {"spec": spec, "status": {} if "nodeName" in pod["spec"] else pod.get("status", {})}
 
 
-def _key(pod: Object) -> tuple[str, str]:
-    return pod["metadata"]["namespace"], pod["metadata"]["name"]
+def _key(value: Object) -> tuple[str, str]:
+    return value["metadata"]["namespace"], value["metadata"].get("name", "")
 
 
 def _named(wanted: str, pods: Iterable[Object]) -> Object:
@@ -75,32 +104,3 @@ def _named(wanted: str, pods: Iterable[Object]) -> Object:
         hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else similar(name, by_name)
         raise InvalidInput("--pod", None, f"expected a file or a pod of the cluster, got {wanted}{hint}")
     return by_name[name]
-
-
-def _as_stored(path: str, pod: Object, lists: Lists) -> Object:
-    """The pod after defaulting and admission, in a server that has the objects on which these depend."""
-    server = Alone(lambda: NOW, Random(0))
-    namespace = pod["metadata"]["namespace"]
-
-    def create(url: str, value: Object) -> Object:
-        """Create an object. The answer is a Status if that fails, for example because the server has the object already."""
-        answer: Object = server.handle(Request.to("POST", url, HEADERS, json.dumps(value).encode())).body
-        return answer
-
-    known = [each for each in lists.get("namespaces", []) if each["metadata"]["name"] == namespace]
-    create("/api/v1/namespaces", known[0] if known else {"metadata": {"name": namespace}})
-    create(
-        f"/api/v1/namespaces/{namespace}/serviceaccounts",
-        {"metadata": {"name": pod["spec"].get("serviceAccountName", "default")}},
-    )
-    for each in lists.get("limitranges", []):
-        if each["metadata"]["namespace"] == namespace:
-            create(f"/api/v1/namespaces/{namespace}/limitranges", each)
-    for each in lists.get("priorityclasses", []):
-        create("/apis/scheduling.k8s.io/v1/priorityclasses", each)
-    for each in lists.get("runtimeclasses", []):
-        create("/apis/node.k8s.io/v1/runtimeclasses", each)
-    stored = create(f"/api/v1/namespaces/{namespace}/pods", pod)
-    if stored["kind"] != "Pod":
-        raise InvalidInput(path, None, f"the API server rejects the pod: {stored['message']}")
-    return stored

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
@@ -23,6 +24,12 @@ SHOWN = 60
 """Characters of a text that a message shows."""
 _BY_NAME = {(kind.group, kind.name): kind for kind in KINDS}
 _BY_RESOURCE = {kind.plural: kind for kind in KINDS}
+_BY_NAME_ALONE = {kind.name: kind for kind in KINDS}
+NOT_RUN = "admissionregistration.k8s.io"
+"""The group of webhooks and admission policies. They may change or reject a pod, and are not run here."""
+
+Lists = Mapping[str, list[Object]]
+"""The objects of a cluster by resource."""
 
 
 class Found(NamedTuple):
@@ -32,16 +39,24 @@ class Found(NamedTuple):
     value: Object
 
 
-def read_objects(path: str, limits: Limits) -> Iterator[Found]:
+def kind_of(resource: str) -> Kind:
+    """The built-in kind of a resource, such as `pods`."""
+    return _BY_RESOURCE[resource]
+
+
+def read_objects(path: str, limits: Limits, ignored: Counter[str] | None = None) -> Iterator[Found]:
     """The objects in a file, also those in lists. Raises InvalidInput.
 
-    Kinds that Kubernetes does not have itself are left out.
+    Custom resources, webhooks and admission policies are omitted, and counted by kind in `ignored`.
     """
     for value in read_values(path, EXPECTED, limits):
         for place, each in _objects(path, "", value):
             limits.check()
-            if found := _decoded(path, place, each):
+            found = _decoded(path, place, each)
+            if found and found.kind.group != NOT_RUN:
                 yield found
+            elif ignored is not None:
+                ignored[f"{each['kind']}.{_group(each)}".rstrip(".")] += 1
 
 
 def read_values(path: str, expected: str, limits: Limits) -> Iterator[Any]:
@@ -106,12 +121,18 @@ def _objects(path: str, place: str, value: Any, kind: str = "", api_version: str
     elif not isinstance(value, dict):
         raise InvalidInput(path, None, f"{f'{place}: ' if place else ''}expected {EXPECTED}, got {_shown(value)}")
     elif "items" in value:
+        if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
+            raise InvalidInput(
+                path, None, f"{f'{place}.' if place else ''}metadata.continue: expected a whole list, got one page"
+            )
         of_items = str(value.get("kind", kind)).removesuffix("List"), str(value.get("apiVersion", api_version))
         yield from _objects(path, f"{place}.items".lstrip("."), value["items"] or [], *of_items)
     elif not value.get("kind", kind) and _BY_RESOURCE.keys() & value.keys():
         for resource, each in value.items():
             if of_resource := _BY_RESOURCE.get(resource):
                 yield from _objects(path, resource, each or [], of_resource.name, of_resource.api_version)
+            elif isinstance(each, list) or (isinstance(each, dict) and "items" in each):
+                yield from _objects(path, resource, each, resource)
     else:
         yield place, {"kind": kind, "apiVersion": api_version, **value}
 
@@ -121,13 +142,21 @@ def _shown(value: Any) -> str:
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
 
 
+def _group(value: Object) -> str:
+    return str(value["apiVersion"]).rpartition("/")[0]
+
+
 def _decoded(path: str, place: str, value: Object) -> Found | None:
     """The object in the form in which the API server has it. None if its kind is unknown."""
     if not value["kind"] or not isinstance(value["kind"], str):
         seen = f"got {_shown(value['kind'])}" if value["kind"] else "there is none"
         raise InvalidInput(path, None, f"{f'{place}: ' if place else ''}kind: expected the kind of an object, {seen}")
-    kind = _BY_NAME.get((str(value["apiVersion"]).rpartition("/")[0], value["kind"]))
+    kind = _BY_NAME.get((_group(value), value["kind"]))
     if kind is None:
+        # The group of a custom resource has a dot. In any other, this is a mistake, or a version that is served no more.
+        if (meant := _BY_NAME_ALONE.get(value["kind"])) and "." not in _group(value):
+            problem = f"apiVersion: expected {meant.api_version}, got {_shown(value['apiVersion'] or None)}"
+            raise InvalidInput(path, None, f"{f'{place}: ' if place else ''}{meant.name}: {problem}")
         return None
     metadata = value.get("metadata")
     name = metadata.get("name") if isinstance(metadata, dict) else None
@@ -140,6 +169,8 @@ def _decoded(path: str, place: str, value: Object) -> Found | None:
         raise InvalidInput(path, None, f"{label}: metadata.name: expected a name, there is none")
     if kind.namespaced:
         decoded["metadata"].setdefault("namespace", "default")
+    else:
+        decoded["metadata"].pop("namespace", None)  # as the API server does; charts often have one
     kind.strategy.default(decoded)
     return Found(kind, kind.strategy.stored(decoded))
 
@@ -147,10 +178,12 @@ def _decoded(path: str, place: str, value: Object) -> Found | None:
 # ---- clusters
 
 
-def by_resource(objects: Iterable[Found]) -> Mapping[str, list[Object]]:
-    """Lists of objects by resource. Of several with the same name the last one counts."""
+def by_resource(objects: Iterable[Found]) -> Lists:
+    """Lists of objects by resource. Of several with the same name the last one counts; those without a name get one each."""
     found: dict[str, dict[tuple[str, str], Object]] = {}
-    for kind, value in objects:
+    for number, (kind, value) in enumerate(objects):
         metadata = value["metadata"]
-        found.setdefault(kind.plural, {})[metadata.get("namespace", ""), metadata.get("name", "")] = value
+        name = metadata.get("name") or f"{metadata['generateName']}{number:05}"
+        named = value | {"metadata": metadata | {"name": name}}
+        found.setdefault(kind.plural, {})[metadata.get("namespace", ""), name] = named
     return {resource: [*values.values()] for resource, values in found.items()}

@@ -5,14 +5,15 @@ from __future__ import annotations
 import json
 import sys
 import time
-from collections.abc import Iterable, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import redirect_stdout
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.configuration import configured
-from kubeproof.conformance.schedule.new_pod import find_pod
-from kubeproof.conformance.schedule.objects import Found, read_objects
+from kubeproof.conformance.schedule.new_pod import Wanted, find_pod
+from kubeproof.conformance.schedule.objects import read_objects
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,
@@ -62,19 +63,25 @@ def place(
     """
     begun = time.perf_counter()
     try:
-        cluster = [each for path in files for each in read_objects(path, limits)]
+        ignored: Counter[str] = Counter()
+        found = find_pod(wanted, [each for path in files for each in read_objects(path, limits, ignored)], limits, ignored)
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
             profiles = [each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.profiles]
-            decision = _decide(cluster, wanted, profiles, limits)
+            decision = _decide(found, wanted, profiles)
         limits.check()
     except LimitReached as limit:
         return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
     verdict, broken = (Verdict.HOLDS, None) if decision.node else (Verdict.VIOLATED, SCHEDULABLE)
-    return Result(wanted, KIND, verdict, broken, _message(decision), time.perf_counter() - begun, details(decision))
+    if decision.node and _has_claim_templates(found):
+        verdict = Verdict.UNKNOWN
+    message = " ".join([_message(decision), *[f"({each})" for each in _omissions(found, ignored)]])
+    return Result(
+        wanted, KIND, verdict, broken, message, time.perf_counter() - begun, details(decision) | {"ignored": dict(ignored)}
+    )
 
 
-def _decide(cluster: Sequence[Found], wanted: str, profiles: Sequence[Profile], limits: Limits) -> Decision:
-    value, lists = find_pod(wanted, cluster, limits)
+def _decide(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Decision:
+    value, lists, _ = found
     if not lists.get("nodes"):
         raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
     pod = PodInfo(value)
@@ -100,9 +107,25 @@ def _message(decision: Decision) -> str:
         text = f"{'/'.join(pod.key)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif made:
         text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} makes room on {made.node}."
-    spec, objects = json.dumps(pod.spec), decision.state.snapshot.objects
-    missing = [each for field, needed in NEEDED.items() if f'"{field}"' in spec for each in needed if each not in objects]
-    return f"{text} (the files have no {', '.join(missing)})" if missing else text
+    return text
+
+
+def _omissions(found: Wanted, ignored: Counter[str]) -> Iterator[str]:
+    """What the decision may depend on and the files lack, and what they have that was not considered."""
+    spec = json.dumps(found.pod["spec"])
+    needed = ["pods", *[each for field, resources in NEEDED.items() if f'"{field}"' in spec for each in resources]]
+    if missing := [each for each in needed if each not in found.lists]:
+        yield f"the files have no {', '.join(missing)}"
+    if found.workload and (replicas := found.workload["spec"].get("replicas", found.workload["spec"].get("parallelism", 1))) > 1:
+        yield f"only one of {replicas} replicas was placed"
+    if _has_claim_templates(found):
+        yield "volumeClaimTemplates were not checked: give a Pod with its claims instead"
+    if ignored:
+        yield f"ignored: {', '.join([f'{count} {kind}' for kind, count in sorted(ignored.items())])}"
+
+
+def _has_claim_templates(found: Wanted) -> bool:
+    return bool(found.workload and found.workload["spec"].get("volumeClaimTemplates"))
 
 
 def details(decision: Decision) -> dict[str, object]:

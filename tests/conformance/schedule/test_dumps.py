@@ -1,0 +1,122 @@
+"""`kubeproof schedule` on objects as an API server returns them: each counts, or is named in the result."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.schedule.placement import place
+from tests.conformance.schedule.test_schedule import listed, node, pod
+
+FIELD = Path(__file__).parents[4] / "shared" / "testdata" / "field" / "schedule"
+NOW = "2026-01-01T00:00:00Z"
+
+
+def new(kind, name, api_version="v1", metadata=None, **fields):
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, **(metadata or {})}, **fields}
+
+
+def saved(value):
+    return value | {"metadata": value["metadata"] | {"uid": "1", "resourceVersion": "7", "creationTimestamp": NOW}}
+
+
+def workload(kind="Deployment", spec=None, **fields):
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": spec or pod("web")["spec"]}
+    return new(kind, "web", "apps/v1", spec={"selector": {"matchLabels": {"app": "web"}}, "template": template, **fields})
+
+
+@pytest.fixture
+def placed(tmp_path):
+    """Place a manifest on a node with 2 CPUs, one of which a pod has."""
+
+    def placed(cluster, *manifest):
+        (tmp_path / "cluster").write_text(json.dumps(listed(node("only"), pod("old", nodeName="only"), *cluster)))
+        (tmp_path / "manifest").write_text(json.dumps(manifest))
+        return place([str(tmp_path / "cluster")], str(tmp_path / "manifest"), None, Limits())
+
+    return placed
+
+
+PLAIN = {"containers": [{"name": "main", "image": "web"}]}
+LIMITS = new("LimitRange", "limits", spec={"limits": [{"type": "Container", "defaultRequest": {"cpu": "2"}}]})
+SANDBOX = new("RuntimeClass", "sandbox", "node.k8s.io/v1", handler="runsc", overhead={"podFixed": {"cpu": "1"}})
+URGENT = new("PriorityClass", "urgent", "scheduling.k8s.io/v1", value=5)
+
+
+@pytest.mark.parametrize("is_in_manifest", [False, True])
+@pytest.mark.parametrize("form", [saved, dict])
+@pytest.mark.parametrize(
+    ("given", "manifest", "message"),
+    [
+        (LIMITS, workload(spec=PLAIN), "Insufficient cpu"),
+        (LIMITS | {"metadata": {"name": "limits", "namespace": "other"}}, workload(spec=PLAIN), "goes to only"),
+        (SANDBOX, pod("web", runtimeClassName="sandbox"), "Insufficient cpu"),
+        (SANDBOX | {"metadata": {"name": "sandbox", "namespace": "x"}}, pod("web", runtimeClassName="sandbox"), "Insufficient"),
+        (URGENT, pod("web", "2", priorityClassName="urgent"), "Evicting default/old"),
+        (URGENT | {"globalDefault": True}, pod("web", "2"), "Evicting default/old"),
+        (new("Namespace", "shop"), pod("web") | {"metadata": {"name": "web", "namespace": "shop"}}, "shop/web goes to only"),
+    ],
+)
+def test_admission_reads_saved_objects(placed, is_in_manifest, form, given, manifest, message):
+    result = placed([], form(given), manifest) if is_in_manifest else placed([form(given)], manifest)
+    assert message in result.message
+    assert result.verdict is (Verdict.HOLDS if "goes to" in message else Verdict.VIOLATED)
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        (new("Namespace", "default", metadata={"deletionTimestamp": NOW}), "because it is being terminated"),
+        (new("ResourceQuota", "few", status={"hard": {"pods": "1"}, "used": {"pods": "1"}}), "exceeded quota: few"),
+        (URGENT | {"apiVersion": "v1"}, r"items\[2\]: PriorityClass: apiVersion: expected scheduling.k8s.io/v1, got 'v1'"),
+        (listed() | {"metadata": {"continue": "more"}}, "metadata.continue: expected a whole list"),
+        (LIMITS | {"metadata": {"name": ".."}}, "LimitRange: metadata: expected a valid name"),
+    ],
+)
+def test_what_cannot_be_placed_is_invalid(placed, given, message):
+    with pytest.raises(InvalidInput, match=message):
+        placed([saved(given)], pod("web"))
+
+
+def test_no_pod_hides_another(placed):
+    unnamed = pod("", "500m", nodeName="only") | {"metadata": {"generateName": "job-"}}
+    assert placed([unnamed], pod("web", "500m")).verdict is Verdict.HOLDS
+    assert placed([unnamed, unnamed], pod("web", "500m")).verdict is Verdict.VIOLATED
+    assert placed([pod("web", nodeName="only")], workload()).verdict is Verdict.VIOLATED
+
+
+def test_a_claim_that_exists_keeps_its_volume(placed):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = new("PersistentVolumeClaim", "data", spec=spec)
+    completed = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    bound = new("PersistentVolumeClaim", "data", metadata=completed, spec=spec | {"volumeName": "disk"})
+    user = pod("web", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    assert placed([saved(bound), saved(new("PersistentVolume", "disk", spec={}))], claim, user).verdict is Verdict.HOLDS
+    assert placed([], claim, user).verdict is Verdict.VIOLATED
+
+
+def test_what_is_not_considered_is_named(placed):
+    hook = new("MutatingWebhookConfiguration", "mesh", "admissionregistration.k8s.io/v1")
+    custom = new("Node", "only", "longhorn.io/v1beta2")
+    result = placed([hook, custom, custom], workload(replicas=3), workload("DaemonSet"))
+    assert result.message == (
+        "default/web goes to only (only one of 3 replicas was placed) "
+        "(ignored: 1 DaemonSet.apps, 1 MutatingWebhookConfiguration.admissionregistration.k8s.io, 2 Node.longhorn.io)"
+    )
+    assert result.details["ignored"]["Node.longhorn.io"] == 2
+    result = placed([], workload("StatefulSet", volumeClaimTemplates=[{"metadata": {"name": "data"}}]))
+    assert (result.verdict, "volumeClaimTemplates were not checked" in result.message) == (Verdict.UNKNOWN, True)
+
+
+@pytest.mark.skipif(not FIELD.is_dir(), reason="the saved cluster is not at ../shared/testdata/field")
+@pytest.mark.parametrize(
+    ("name", "fits"),
+    [("own-namespace", True), ("limit-range", False), ("priority", True), ("runtime", False), ("claim-default-class", True)],
+)
+def test_the_real_scheduler_agrees(name, fits):
+    result = place([str(FIELD / "cluster.json.gz")], str(FIELD / f"{name}.yaml"), None, Limits())
+    assert result.verdict is (Verdict.HOLDS if fits else Verdict.VIOLATED)
