@@ -1,7 +1,7 @@
 """`kubeproof replay`: makes a Run again, and compares it with the recorded one, event by event.
 
 The header of a Run from the simulator or the explorer contains everything that the Run depends on. Events are compared as they
-are made. The first difference ends the replay.
+are made. The first difference ends the replay. Of a counterexample the wording is not compared (reproduced.py).
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ import msgspec
 from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader
+from kubeproof.conformance.run.run import Event, Header, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
 from kubeproof.conformance.systems.raft.trace.violation import shortened
 
@@ -38,10 +38,10 @@ class Different(Exception):
 
 
 def replay(path: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
-    """Make a Run again. The verdict is `holds` if all events are the same. The evidence has the steps of a counterexample.
+    """Make a Run again. The verdict is `holds` if all events are the same, and a counterexample still violates a property.
 
-    With a `node`, the counterexample belongs to that implementation; with a `model`, to the model in that Python file. A Run of
-    the user's own program or file cannot be replayed without it.
+    The evidence has the steps of a counterexample. With a `node`, it belongs to that implementation; with a `model`, to the model
+    in that Python file. A Run of the user's own program or file cannot be replayed without it.
     """
     begun = time.perf_counter()
     details: dict[str, object] = {"events": 0, "line": None, "steps": None, "evidence": []}
@@ -72,13 +72,17 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
 
 
 class Comparison:
-    """Replaces the file that the Run is written to. Raises Different. `events` counts the events that are the same."""
+    """Replaces the file that the Run is written to. Raises Different. `events` counts the events that are the same.
+
+    `line` is that of the last one. If the events `have_descriptions` of states and messages, their wording is not compared.
+    """
 
     def __init__(self, path: str, limits: Limits) -> None:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
         self.header = run.header
         self.events = 0
-        self._line = 1
+        self.have_descriptions = False
+        self.line = 1
         self._recorded, self._ahead = tee(_numbered(run))
         self._decoder = msgspec.json.Decoder(Event)
         self._header_is_written = False
@@ -98,9 +102,11 @@ class Comparison:
         self._compare(None)
 
     def _compare(self, seen: Event | None) -> None:
-        self._line, expected = next(self._recorded, (self._line + 1, None))
+        self.line, expected = next(self._recorded, (self.line + 1, None))
+        if self.have_descriptions and expected is not None and seen is not None:
+            expected = reproduced.reworded(expected, seen)
         if expected != seen:
-            raise Different(self._line, *_difference(_plain(expected), _plain(seen)))
+            raise Different(self.line, *_difference(_plain(expected), _plain(seen)))
         self.events += seen is not None
 
 
@@ -134,7 +140,7 @@ def _shown(value: object) -> str:
 class Maker(NamedTuple):
     """Writes the Run again. For a counterexample, it also has the number of steps and their descriptions."""
 
-    make: Callable[[LineSink], object]
+    make: Callable[[Comparison], object]
     steps: int | None = None
     sentences: Sequence[str] = ()
 
@@ -159,5 +165,13 @@ def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | 
     scenario, numbers = recorded.scenario_of(header, node, own)
     model = scenario.model()
     way = recorded.take(model, numbers, limits)
-    write = partial(recorded.write, source=header.source, scenario=scenario, model=model, way=way)
-    return Maker(write, len(way), recorded.sentences(model, way))
+
+    def make(comparison: Comparison) -> None:
+        comparison.have_descriptions = model.record is None
+        recorded.write(comparison, header.source, scenario, model, way)
+        last = comparison.line
+        comparison.end()
+        if not reproduced.violates(model, way, limits):
+            raise Different(last, "property", "a violation after this step", "none")
+
+    return Maker(make, len(way), recorded.sentences(model, way))

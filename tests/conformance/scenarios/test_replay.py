@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import csv
 import gzip
 import json
 import os
 import random
+import shlex
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -17,7 +19,8 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.explore import explore, explore_scenario
+from kubeproof.conformance.scenarios.own_model import imported
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import BUGS, shipped
 from kubeproof.conformance.systems.raft.simulation import simulate
@@ -26,6 +29,7 @@ from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 
 ROOT = Path(__file__).parents[3]
+STORED = ROOT.parent / "shared" / "testdata" / "stored"
 GOOD = ROOT / "traces" / "good-plain.ndjson"
 OF_EACH_SYSTEM = (
     "backup-without-bump",
@@ -155,6 +159,124 @@ def test_another_way_is_found(tmp_path: Path, counterexample: Callable[[str], Pa
     assert (other.verdict, other.property) == (Verdict.VIOLATED, "replay")
     without_fault = written(tmp_path, [header(options=options | {"faults": []}), *events])
     assert without_fault.verdict is Verdict.VIOLATED
+
+
+def described(event: dict[str, Any], reword: Callable[[str], str]) -> dict[str, Any]:
+    sends = [f"{to}: {reword(body)}" for to, _, body in (each.partition(": ") for each in event["args"]["sends"])]
+    message = {"message": {"body": reword(event["message"]["body"])}} if "message" in event else {}
+    return event | {"state": {name: reword(each) for name, each in event["state"].items()}, "args": {"sends": sends}} | message
+
+
+def edited(folder: Path, path: Path, edit: Callable[[Any, list[Any]], object]) -> Result:
+    """Replay a counterexample in other words, after an edit of its options and events."""
+    head, *events = map(json.loads, path.read_bytes().splitlines())
+    events = [described(each, lambda text: f"in other words: {text.upper()}") for each in events]
+    edit(head["options"], events)
+    return written(folder, [json.dumps(each).encode() for each in (head, *events)])
+
+
+DESCRIBED = [name for name in OF_EACH_SYSTEM if "raft" not in name and "pysyncobj" not in name]
+NOT_SAFETY = ["election-no-recovery", "watch-progress-silenced", "watch-starved"]
+
+
+@pytest.mark.parametrize("name", [*DESCRIBED, *NOT_SAFETY])
+def test_wording_makes_no_difference(tmp_path: Path, counterexample: Callable[[str], Path], name: str) -> None:
+    assert edited(tmp_path, counterexample(name), lambda *_: None).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    "name", ["etcd-answered-before-sync", "lease-expired-renewed", "watch-event-duplicated", *NOT_SAFETY[1:]]
+)
+def test_a_counterexample_does_not_happen_without_its_bug(
+    tmp_path: Path, counterexample: Callable[[str], Path], name: str
+) -> None:
+    assert edited(tmp_path, counterexample(name), lambda options, _: options["faults"].clear()).verdict is not Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("edit", "field"),
+    [
+        (lambda _, events: events[1].update(action="crash"), "action"),
+        (lambda _, events: events[1].update(actor="server 9"), "actor"),
+        (lambda _, events: events[1]["state"].clear(), "state."),
+        (lambda _, events: events[1]["state"].update(stranger="idle"), "state.stranger"),
+        (lambda _, events: events[1].pop("message"), "message"),
+        (lambda _, events: events[0]["args"]["sends"].pop(), "args.sends"),
+        (lambda _, events: events[0]["args"].update(sends=["stranger: put"]), "args.sends"),
+        (lambda _, events: events.pop(), "event"),
+        (lambda options, events: (options["way"].pop(), events.pop()), "property"),
+    ],
+)
+def test_another_structure_is_found(tmp_path: Path, counterexample: Callable[[str], Path], edit: Any, field: str) -> None:
+    result = edited(tmp_path, counterexample("register-two-servers"), edit)
+    assert result.verdict is Verdict.VIOLATED
+    assert str(result.details["field"]).startswith(field)
+
+
+WHEEL = """
+from kubeproof import Event, Model, Step
+from kubeproof.conformance.explore.system import Eventually
+
+
+class Wheel:
+    def __init__(self, following):
+        self.following = following
+
+    def initial(self):
+        return (0,)
+
+    def events(self, _, state):
+        return [Event("turn")] if state in self.following else []
+
+    def step(self, _, state, event):
+        return Step(self.following[state])
+
+
+def model():
+    return Model(Wheel({following}), ("wheel",), {wanted})
+"""
+ARRIVES = "eventually=(Eventually('arrives', 'It arrives.', lambda state: state == {goal}),)"
+
+
+@pytest.mark.parametrize(
+    ("following", "wanted"),
+    [({0: 1, 1: 2, 2: 1}, ARRIVES), ({0: 1, 1: 2}, ARRIVES), ({0: 1, 1: 2}, "may_end=lambda state: state == {goal}")],
+)
+def test_loops_and_deadlocks_must_still_violate(tmp_path: Path, following: dict[int, int], wanted: str) -> None:
+    model = tmp_path / "wheel.py"
+    model.write_text(WHEEL.format(following=following, wanted=wanted.format(goal=3)))
+    with imported(str(model)) as own:
+        path = str(explore_scenario("wheel", own.scenario(), Limits()).details["counterexample"])
+    assert replay(path, Limits(), model=str(model)).verdict is Verdict.HOLDS
+    model.write_text(WHEEL.format(following=following, wanted=wanted.format(goal=2)))
+    assert replay(path, Limits(), model=str(model)).details["field"] == "property"
+
+
+def test_the_same_words_with_other_numbers_are_found(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
+    text = counterexample("etcd-answered-before-sync").read_bytes()
+    result = written(tmp_path, text.replace(b"revision 1", b"revision 7", 1).splitlines())
+    assert (result.verdict, "revision 7" in result.message) == (Verdict.VIOLATED, True)
+
+
+@pytest.mark.skipif(not STORED.is_dir(), reason="the files of earlier versions are not at ../shared/testdata/stored")
+def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    with (STORED / "EXPECTED.tsv").open() as file:
+        rows = [row for row in csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE) if row["command"] == "replay"]
+    paths = {STORED / row["path"]: shlex.split(row["options"]) for row in rows if "counterexample" in row["path"]}
+    assert len(paths) >= 24
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    for path, options in paths.items():
+        monkeypatch.chdir(path.parent)
+        result = replay(path.name, Limits(), **({options[0].removeprefix("--"): options[1]} if options else {}))
+        assert result.verdict is Verdict.HOLDS, (path, result.message)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not STORED.is_dir(), reason="the files of earlier versions are not at ../shared/testdata/stored")
+def test_all_files_of_earlier_versions_open() -> None:
+    environment = os.environ | {"KUBEPROOF": str(Path(sys.executable).with_name("kubeproof"))}
+    done = subprocess.run([STORED / "judge"], env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_how_it_is_written_makes_no_difference(tmp_path: Path) -> None:

@@ -1,0 +1,89 @@
+"""Whether a counterexample is reproduced: its steps have the recorded structure, and they still violate a property.
+
+A model without events of its own records descriptions of states and messages, which are sentences for people. They may be
+reworded, so they cannot decide that.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.explore import plain
+from kubeproof.conformance.explore.fairness import is_fair
+from kubeproof.conformance.explore.plain import GlobalState
+from kubeproof.conformance.explore.system import Eventually, Model, Recoverable, budgets_of
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.scenarios.recorded import Way
+
+NUMBER = re.compile(r"\d+")
+
+
+def reworded(recorded: Event, made: Event) -> Event:
+    """Return the recorded event in today's wording, which is that of the event that was `made` again.
+
+    What remains to be compared is the action, its actor, the components that take part, and the receivers of messages.
+    """
+    state, message, args = _fields(recorded.state, made.state), _fields(recorded.message, made.message), recorded.args
+    old, new = (args or {}).get("sends"), (made.args or {}).get("sends", ())
+    if args and isinstance(old, list) and len(old) == len(new):
+        sends = [_text(one, other) if _receiver(one) == _receiver(other) else one for one, other in zip(old, new, strict=True)]
+        args = args | {"sends": sends}
+    return msgspec.structs.replace(recorded, state=state, message=message, args=args)
+
+
+def _fields(old: dict[str, Any] | None, new: dict[str, Any] | None) -> dict[str, Any] | None:
+    if old is None or new is None:
+        return old
+    return {name: _text(each, new[name]) if name in new else each for name, each in old.items()}
+
+
+def _receiver(sent: object) -> str:
+    return str(sent).partition(": ")[0]
+
+
+def _text(old: object, new: str) -> object:
+    """Return the new description if it rewords the old one. The same words with other numbers describe another value."""
+    return new if isinstance(old, str) and NUMBER.sub("0", old) != NUMBER.sub("0", new) else old
+
+
+def violates(model: Model, way: Way, limits: Limits) -> bool:
+    """Whether a path shows that a property of the model does not hold. Raises LimitReached."""
+    states = [plain.first_state(model), *(state for _, state in way)]
+    last = states[-1]
+    return (
+        plain.broken(model, last) is not None
+        or (model.may_end is not None and not any(plain.all_successors(model, last)) and not model.may_end(*last.locals))
+        or any(_never_reaches(model, each, states) for each in model.eventually)
+        or any(_cannot_reach(model, each, last, limits) for each in model.recoverable)
+    )
+
+
+def _never_reaches(model: Model, wanted: Eventually, states: Sequence[GlobalState]) -> bool:
+    """Whether the goal is due and missing from some state on, until the path ends for good or in a fair loop."""
+    reached = max((at for at, each in enumerate(states) if wanted.goal(*each.locals)), default=-1)
+    rest = states[reached + 1 :]
+    if not any(wanted.when(*each.locals) for each in rest):
+        return False
+    loops = [rest[at + 1 :] for at, each in enumerate(rest[:-1]) if each == rest[-1]]
+    return not any(plain.successors(model, rest[-1])) or any(is_fair(model, loop, wanted.unfair) for loop in loops)
+
+
+def _cannot_reach(model: Model, wanted: Recoverable, first: GlobalState, limits: Limits) -> bool:
+    if not wanted.when(*first.locals):
+        return False
+    waiting, visited = [first], {first}
+    for state in waiting:
+        limits.check()
+        if wanted.goal(*state.locals):
+            return False
+        for move in plain.moves(model, state):
+            taken = plain.take(model, state, move) if set(wanted.without).isdisjoint(budgets_of(move.costs)) else None
+            if taken is not None and taken[1] not in visited and plain.is_inside(model, taken[1]):
+                visited.add(taken[1])
+                waiting.append(taken[1])
+    return True
