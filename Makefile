@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-ray check benchmark lock clean
+.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-newest test-ray check benchmark lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -53,7 +53,8 @@ test: setup  ## run the tests
 	@$(FOUR_AT_A_TIME) $(PARTS)
 
 ci: setup  ## run all checks and tests, as continuous integration does
-	@$(FOUR_AT_A_TIME) check $(PARTS) test-lowest test-ray verify
+	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
+	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) $(PARTS) test-lowest test-ray verify
 
 # pytest exits with 5 if all tests of a part are marked slow.
 .PHONY: $(PARTS)
@@ -81,6 +82,15 @@ test-lowest: setup  ## run the quick tests with the lowest admitted versions of 
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-compile -r $(LOWEST)/requirements.txt
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps -e .
 	$(LOWEST)/bin/python -m pytest -q $(filter-out tests/impl/%,$(FAST))
+
+NEWEST := .venv/newest
+NEWEST_PYTHON ?= python3.14
+
+test-newest: setup  ## run the quick tests on the newest supported Python (NEWEST_PYTHON=path)
+	$(NEWEST_PYTHON) -m venv --clear $(NEWEST)
+	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-compile --require-hashes -r requirements.txt
+	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
+	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
 .venv/ray: requirements-ray.txt | setup
 	rm -rf $@

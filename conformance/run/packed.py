@@ -5,14 +5,13 @@ from __future__ import annotations
 import bz2
 import gzip
 import lzma
+import sys
 import tempfile
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator
 from shutil import copyfileobj
-from typing import BinaryIO, NamedTuple, Protocol, cast
-
-import zstandard
+from typing import Any, BinaryIO, NamedTuple, Protocol, cast
 
 # Decompress zstd in small pieces: the output may be 30,000 times as large.
 _ZSTD_BYTES = 1 << 9
@@ -49,7 +48,7 @@ class _Packing(NamedTuple):
 def _whole(packing: _Packing, source: Source, size: int) -> Iterator[bytes]:
     try:
         yield from packing.contents(cast(BinaryIO, source), size)
-    except (EOFError, zlib.error, lzma.LZMAError, zstandard.ZstdError, zipfile.BadZipFile) as error:
+    except (EOFError, zlib.error, lzma.LZMAError, zipfile.BadZipFile) as error:
         raise Damaged(f"expected whole {packing.name} data: {error}") from error
     except OSError as error:
         if error.errno is not None:  # the file cannot be read
@@ -76,14 +75,18 @@ def _bzip2(file: BinaryIO, size: int) -> Iterator[bytes]:
 
 
 def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
-    """Decompress frame by frame: the library's own reader accepts a truncated frame as complete."""
+    """Decompress frame by frame: the reader of zstandard accepts a truncated frame as complete."""
+    decompressor, zstd_error = _zstd_library()
     frame, block = None, bytearray()
     while packed := file.read(size):
         for at in range(0, len(packed), _ZSTD_BYTES):
             piece = packed[at : at + _ZSTD_BYTES]
             while piece:
-                frame = frame or zstandard.ZstdDecompressor().decompressobj()
-                block += frame.decompress(piece)
+                frame = frame or decompressor()
+                try:
+                    block += frame.decompress(piece)
+                except zstd_error as error:
+                    raise Damaged(f"expected whole zstd data: {error}") from error
                 piece, frame = (frame.unused_data, None) if frame.eof else (b"", frame)
             if len(block) >= size:
                 yield bytes(block)
@@ -91,6 +94,17 @@ def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
     yield bytes(block)
     if frame is not None:
         raise EOFError("it ends inside a frame")
+
+
+def _zstd_library() -> tuple[Callable[[], Any], type[Exception]]:
+    """What makes the decompressor of a frame, and its error. The standard library has zstd since Python 3.14."""
+    if sys.version_info >= (3, 14):
+        from compression import zstd
+
+        return zstd.ZstdDecompressor, zstd.ZstdError
+    import zstandard
+
+    return zstandard.ZstdDecompressor().decompressobj, zstandard.ZstdError
 
 
 def _zip(file: BinaryIO, size: int) -> Iterator[bytes]:

@@ -7,12 +7,13 @@ import gzip
 import io
 import json
 import lzma
+import sys
 import zipfile
 from collections.abc import Callable, Sequence
+from importlib import import_module
 from pathlib import Path
 
 import pytest
-import zstandard
 
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.raft.trace.samples import BAD, check_bytes, run_lines, trace_lines
@@ -100,7 +101,7 @@ PACKED: dict[str, Callable[[bytes], bytes]] = {
     "gzip": gzip.compress,
     "xz": lzma.compress,
     "bzip2": bz2.compress,
-    "zstd": zstandard.compress,
+    "zstd": import_module("compression.zstd" if sys.version_info >= (3, 14) else "zstandard").compress,
     "zip": in_zip("trace.ndjson"),
     "gzip in zip": lambda data: in_zip("trace.ndjson.gz")(gzip.compress(data)),
 }
