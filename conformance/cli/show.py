@@ -77,7 +77,7 @@ def export(run: str, format_: str, out: Path | None) -> int:
     from kubeproof.conformance.report.exports import FORMATS
     from kubeproof.conformance.report.history import read_history
 
-    lines = FORMATS[format_](read_history(run))
+    lines = FORMATS[format_](read_history(run, whole=True))
     if out is None:
         for each in lines:
             click.echo(each)

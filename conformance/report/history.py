@@ -13,7 +13,7 @@ from kubeproof.conformance.run.run import Event, Header, RunReader
 
 NETWORK = "network"
 EVENTS_MAX = 10_000
-"""A history has so many events at most: those before the violation, or the first ones."""
+"""A page or a terminal shows so many events at most: those before the violation, or the first ones."""
 AFTER_VIOLATION = 100
 ROLES = {"StateLeader": "leader", "StateCandidate": "candidate", "StatePreCandidate": "candidate"}
 PHRASES = {"leads": "leader", "paused": "paused", "crashed": "down", "down": "down"}
@@ -69,8 +69,8 @@ class History:
         return "way" in self.header.options and self.header.system != "raft"
 
 
-def read_history(path: str, violation: int | None = None) -> History:
-    """Read a Run. Of a long one the part around the line `violation` is kept. Raises InvalidInput."""
+def read_history(path: str, violation: int | None = None, *, whole: bool = False) -> History:
+    """Read a Run. Of a long one only the part around the line `violation` is kept, unless `whole`. Raises InvalidInput."""
     reader: RunReader[Event] = RunReader(path)
     history = History(reader.header)
     events: deque[tuple[int, Event]] = deque()
@@ -79,7 +79,7 @@ def read_history(path: str, violation: int | None = None) -> History:
         for number, event in enumerate(block, line):
             if event is None:
                 continue
-            if len(events) == EVENTS_MAX:
+            if len(events) == EVENTS_MAX and not whole:
                 if violation is None or number > violation + AFTER_VIOLATION:
                     history.is_whole = False
                     break

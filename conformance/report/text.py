@@ -26,6 +26,8 @@ def lines_of(history: History) -> Iterator[str]:
             if change:
                 shown.append(f"{'' if actor == event.actor else f'{actor}: '}-> {change}")
         yield f"{line:>6}  {time:>9}  {event.actor:<{width}}  {event.action:<18}  {'  '.join(shown)}".rstrip()
+    if not history.is_whole:
+        yield f"(the Run continues after line {history.lines[-1]}: --line N shows the part before line N)"
 
 
 def _change(before: Any, state: Any) -> str:

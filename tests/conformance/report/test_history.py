@@ -7,7 +7,9 @@ import re
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from kubeproof.conformance.cli.show import export
 from kubeproof.conformance.report.exports import itf, shiviz
 from kubeproof.conformance.report.history import EVENTS_MAX, Arrow, History, read_history
 from kubeproof.conformance.report.text import lines_of
@@ -62,6 +64,9 @@ def test_a_long_run_is_shown_around_the_violation(tmp_path: Path) -> None:
     events = [Event(action="apply", actor="1", args={"index": index}) for index in range(EVENTS_MAX + 500)]
     path = tmp_path / "run"
     assert (run(path, *events).first, len(read_history(str(path)).events)) == (0, EVENTS_MAX)
+    assert [*lines_of(read_history(str(path)))][-1].startswith(f"(the Run continues after line {EVENTS_MAX + 1}")
+    exported = CliRunner().invoke(export, [str(path), "--format", "itf"]).output
+    assert len(json.loads(exported)["states"]) == len(events)
     around = read_history(str(path), EVENTS_MAX + 200)
     assert len(around.events) == EVENTS_MAX
     assert around.first == around.lines[0] - 2 == 299
