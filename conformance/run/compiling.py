@@ -27,6 +27,7 @@ from kubeproof.conformance.run.cache import cache_folder
 config: Any = numba.config
 FOLDERS_MAX = 16
 """The maximum number of folders in one place, two megabytes each. The most recently used ones are kept."""
+IS_CHECKOUT = (Path(__file__).parents[2] / "tests").is_dir()
 
 
 class Compiler:
@@ -48,9 +49,14 @@ class Compiler:
         def decorated(function: Callable[..., Any]) -> Any:
             kept, config.CACHE_DIR = config.CACHE_DIR, str(self.folder or "")  # numba reads it when it decorates
             try:
-                return numba.njit(cache=self.folder is not None, nogil=True, **options)(function)
+                dispatcher: Any = numba.njit(cache=self.folder is not None, nogil=True, **options)(function)
             finally:
                 config.CACHE_DIR = kept
+            # Older versions of numba, such as 0.62, reject machine code if the source has another modification time, as it has
+            # after each installation. They have no option for that. The folder's name already stands for the content.
+            with suppress(AttributeError):
+                dispatcher._cache._cache_file._source_stamp = None
+            return dispatcher
 
         return decorated
 
@@ -64,9 +70,14 @@ class Compiler:
         return next((found for place in self.places() if _is_writable(found := place / digest.hexdigest()[:32])), None)
 
     def places(self) -> list[Path]:
-        """The possible places for machine code: beside the sources, as for Python's bytecode, then the user's cache."""
+        """The possible places for machine code, the best one first.
+
+        A checkout has it with the sources, like Python's bytecode. An installation has it in the user's cache, which CI systems
+        keep between jobs, while each job installs anew.
+        """
         chosen = [Path(config.CACHE_DIR, "kubeproof")] if config.CACHE_DIR else []  # by NUMBA_CACHE_DIR
-        return [*chosen, self.sources / "__pycache__" / "compiled", cache_folder("compiled")]
+        places = [self.sources / "__pycache__" / "compiled", cache_folder("compiled")]
+        return [*chosen, *(places if IS_CHECKOUT else reversed(places))]
 
     def announce(self, module: str) -> None:
         """Print the line, once in each process, if it is about the compilation of this module."""
@@ -75,7 +86,7 @@ class Compiler:
         self._is_announced = True
         how_often = "once for this version"
         if self.folder is None:
-            how_often = f"in every run, as {self.places()[-1]} cannot be written; XDG_CACHE_HOME may name another folder"
+            how_often = f"in every run, as {cache_folder('compiled')} cannot be written; XDG_CACHE_HOME may name another folder"
         print(f"kubeproof: compiling {self._work}, {how_often}", file=sys.stderr, flush=True)
 
 

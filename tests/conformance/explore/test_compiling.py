@@ -83,6 +83,7 @@ def test_where_nothing_can_be_written_functions_are_compiled_all_the_same(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(Compiler, "places", lambda _: [Path(os.devnull, "compiled")])
+    monkeypatch.setattr(run_compiling, "cache_folder", lambda name: Path(os.devnull, name))
     compiler = Compiler(compiling.sources, module=__name__, work="a test")
     assert compiler.folder is None
 
