@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from hashlib import sha256
+from hashlib import file_digest, sha256
 from pathlib import Path
 from typing import Any, Generic, TypeVar
 
@@ -98,10 +98,14 @@ class UnfinishedResults:
 
 
 def stamp_of(path: Path) -> str | None:
-    """What changes with a file or with any file in a folder; None if it is neither."""
-    files = sorted(path.rglob("*")) if path.is_dir() else [path]
+    """A digest of a file, or of all files in a folder; None if it is neither. Times would differ in each checkout of a CI job."""
+    if not path.is_dir() and not path.is_file():
+        return None
+    digest = sha256()
     try:
-        found = [(str(file), status.st_ino, status.st_size, status.st_ctime_ns) for file in files if (status := file.stat())]
+        for each in filter(Path.is_file, sorted(path.rglob("*")) if path.is_dir() else [path]):
+            with each.open("rb") as file:
+                digest.update(os.fsencode(each) + b"\0" + file_digest(file, "sha256").digest())
     except OSError:
         return None
-    return repr(found) if path.is_dir() or path.is_file() else None
+    return digest.hexdigest()

@@ -101,6 +101,9 @@ def test_stamps_change_with_files(tmp_path: Path) -> None:
     before = stamp_of(file), stamp_of(tmp_path)
     times = file.stat().st_atime_ns, file.stat().st_mtime_ns
     time.sleep(0.02)
+    file.unlink()
+    file.write_text("a")
+    assert (stamp_of(file), stamp_of(tmp_path)) == before
     file.write_text("b")
     os.utime(file, ns=times)
     assert stamp_of(file) != before[0]
