@@ -214,6 +214,8 @@ def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> N
                 take(line, event)
             except CannotBeJudged as error:
                 raise InvalidInput(*recording.place(line), str(error)) from error
+            except RecursionError as error:  # since Python 3.14 decoders nest deeper than functions can
+                raise InvalidInput(*recording.place(line), "expected values that are nested less deeply") from error
             except Rejected as violation:
                 if found is None:
                     raise

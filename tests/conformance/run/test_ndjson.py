@@ -219,7 +219,7 @@ def test_one_object_a_line_or_none(block: bytes, expected: list[int | None]) -> 
         (b'"text"\n', "expected `object`, got `str`"),
         (b"1\n", "expected `object`, got `int`"),
         (b"null\n", "expected `object`, got `null`"),
-        (b'{"number":1,"inner":[' * 5000, "deeply"),
+        pytest.param(b'{"number":1,"inner":[' * 200_000, "deeply", id="deep"),
         (b"{}\n", "object missing required field `number`"),
         (b'{"number":1,"odd":1}\n', "object contains unknown field `odd`"),
         (b'{"number":-1}\n', "number: expected `int` >= 0"),
