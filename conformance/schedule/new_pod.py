@@ -12,18 +12,17 @@ from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.schedule.admission import admitted
 from kubeproof.conformance.schedule.objects import Found, Lists, by_resource, kind_of, read_objects
+from kubeproof.conformance.schedule.workloads import CLAIMS, CREATORS, first_claims, first_pod, missing_replicas
 from kubeproof.impl.apiserver.strategy import Object
-
-CREATORS = ("Deployment", "ReplicaSet", "StatefulSet", "ReplicationController", "Job", "CronJob")
-"""Kinds whose objects have the template of a pod."""
 
 
 class Wanted(NamedTuple):
-    """The pod to place, all other objects, and the `workload` that creates the pod, if the manifest has one."""
+    """The pod to place, all other objects, how many `replicas` of the pod are wanted, and the claims that are created with it."""
 
     pod: Object
     lists: Lists
-    workload: Object | None = None
+    replicas: int = 1
+    new_claims: Sequence[Object] = ()
 
 
 def find_pod(wanted: str, cluster: Sequence[Found], limits: Limits, ignored: Counter[str]) -> Wanted:
@@ -33,55 +32,45 @@ def find_pod(wanted: str, cluster: Sequence[Found], limits: Limits, ignored: Cou
     """
     if wanted != "-" and not Path(wanted).is_file():
         lists = by_resource(cluster)
-        return _replacing(_unplaced(_named(wanted, lists.get("pods", []))), lists)
+        pod = _unplaced(_named(wanted, lists.get("pods", [])))
+        return Wanted(pod, _without(pod, lists))
     manifest = [*read_objects(wanted, limits, ignored)]
     ignored.update(["DaemonSet.apps" for each in manifest if each.kind.name == "DaemonSet"])
-    creators = [(each, pod) for each in manifest if (pod := _pod_of(each))]
+    creators = [each for each in manifest if each.kind.name in ("Pod", *CREATORS)]
     if len(creators) != 1:
         found = str(len(creators)) if creators else " and ".join(kind.name for kind, _ in manifest) or "none"
         raise InvalidInput(wanted, None, f"expected one Pod, or one object that creates pods, got {found}")
-    [(creator, pod)] = creators
-    lists = _applied(wanted, [each for each in manifest if each.kind.name != "Pod"], cluster)
-    if "resourceVersion" in pod["metadata"]:
-        return _replacing(_unplaced(pod), lists)
+    [creator] = creators
     if creator.kind.name == "Pod":
-        return _replacing(admitted(wanted, creator, lists), lists)
-    if _key(pod) in map(_key, lists.get("pods", [])):  # that pod is another one, and stays
+        lists, claims = _applied(wanted, [each for each in manifest if each is not creator], cluster)
+        pod = _unplaced(creator.value) if "resourceVersion" in creator.value["metadata"] else admitted(wanted, creator, lists)
+        return Wanted(pod, _without(pod, lists), 1, claims)
+    own_claims, pod = first_claims(creator), first_pod(creator)
+    lists, claims = _applied(wanted, [*own_claims, *manifest], cluster)
+    if own_claims:  # they belong to the pod of this name
+        lists = _without(pod, lists)
+    elif _key(pod) in map(_key, lists.get("pods", [])):  # that pod is another one, and stays
         pod["metadata"]["generateName"] = f"{pod['metadata'].pop('name')}-"
-    return Wanted(admitted(wanted, Found(kind_of("pods"), pod), lists), lists, creator.value)
+    return Wanted(admitted(wanted, Found(kind_of("pods"), pod), lists), lists, max(1, missing_replicas(creator, lists)), claims)
 
 
-def _applied(path: str, manifest: Sequence[Found], cluster: Sequence[Found]) -> Lists:
-    """The cluster with the objects of a manifest. A claim that exists keeps its volume, and a new one is admitted."""
-    claims = kind_of("persistentvolumeclaims")
-    existing = {_key(each) for each in by_resource(cluster).get(claims.plural, [])}
-    objects = [*cluster, *[each for each in manifest if each.kind != claims]]
+def _applied(path: str, manifest: Sequence[Found], cluster: Sequence[Found]) -> tuple[Lists, list[Object]]:
+    """The cluster with the objects of a manifest, and the claims that are new. A claim that exists keeps its volume."""
+    existing = {_key(value) for kind, value in cluster if kind == CLAIMS}
+    objects, new = list(cluster), []
+    for kind, value in manifest:
+        if kind != CLAIMS or (_key(value) not in existing and "resourceVersion" in value["metadata"]):
+            objects.append(Found(kind, value))
+        elif _key(value) not in existing:
+            new.append(Found(kind, value))
     lists = by_resource(objects)
-    for each in manifest:
-        if each.kind == claims and _key(each.value) not in existing:
-            is_saved = "resourceVersion" in each.value["metadata"] or "volumeName" in each.value["spec"]
-            objects.append(each if is_saved else Found(claims, admitted(path, each, lists)))
-    return by_resource(objects)
+    claims = [admitted(path, each, lists) for each in new]
+    return by_resource([*objects, *[Found(CLAIMS, each) for each in claims]]) if claims else lists, claims
 
 
-def _replacing(pod: Object, lists: Lists) -> Wanted:
-    """The pod takes the place of the one with its name."""
-    return Wanted(
-        pod, {**lists, "pods": [each for each in lists["pods"] if _key(each) != _key(pod)]} if "pods" in lists else lists
-    )
-
-
-def _pod_of(found: Found) -> Object | None:
-    """The pod that an object is, or creates."""
-    kind, value = found
-    if kind.name == "CronJob":
-        value = {**value, "spec": value["spec"]["jobTemplate"]["spec"]}
-    if kind.name not in CREATORS:
-        return value if kind.name == "Pod" else None
-    template, own = value["spec"]["template"], value["metadata"]
-    name = own.get("name") or own["generateName"].rstrip("-")
-    metadata = {**(template.get("metadata") or {}), "name": name, "namespace": own["namespace"]}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]}
+def _without(pod: Object, lists: Lists) -> Lists:
+    """The objects without the pod of this name."""
+    return {**lists, "pods": [each for each in lists["pods"] if _key(each) != _key(pod)]} if "pods" in lists else lists
 
 
 def _unplaced(pod: Object) -> Object:

@@ -36,6 +36,8 @@ NEEDED = {
 }
 """The resources on which a decision depends if the pod has a field."""
 NAMED_MAX = 3
+UNBOUND = "unbound immediate PersistentVolumeClaims"
+"""Part of kube-scheduler's message about a pod that waits for the volume controller."""
 
 
 class AllEqual(Plugin):
@@ -67,24 +69,64 @@ def place(
         found = find_pod(wanted, [each for path in files for each in read_objects(path, limits, ignored)], limits, ignored)
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
             profiles = [each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.profiles]
-            decision = _decide(found, wanted, profiles)
+            decision, placed = _decide_replicas(found, wanted, _profile(found, wanted, profiles), limits)
         limits.check()
     except LimitReached as limit:
         return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
     verdict, broken = (Verdict.HOLDS, None) if decision.node else (Verdict.VIOLATED, SCHEDULABLE)
-    if decision.node and _has_claim_templates(found):
-        verdict = Verdict.UNKNOWN
-    message = " ".join([_message(decision), *[f"({each})" for each in _omissions(found, ignored)]])
-    return Result(
-        wanted, KIND, verdict, broken, message, time.perf_counter() - begun, details(decision) | {"ignored": dict(ignored)}
-    )
+    notes = [f"{placed} of {found.replicas} new replicas were placed"] if found.replicas > 1 else []
+    if undecided := _undecided(found, decision, placed):
+        verdict, broken, notes = Verdict.UNKNOWN, None, [*notes, undecided]
+    message = " ".join([_message(decision), *[f"({each})" for each in (*notes, *_omissions(found, ignored))]])
+    fields = details(decision) | {"ignored": dict(ignored)}
+    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, fields)
 
 
-def _decide(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Decision:
-    value, lists, _ = found
-    if not lists.get("nodes"):
+def _decide_replicas(found: Wanted, wanted: str, profile: Profile, limits: Limits) -> tuple[Decision, int]:
+    """The decision about the first replica, or about the first that fits nowhere, and how many were placed before that."""
+    first = decision = _decide(found, wanted, profile)
+    value, snapshot, placed = found.pod, first.state.snapshot, 0
+    while decision.node:
+        placed += 1
+        if placed == found.replicas or _depends_on_others(found):
+            return first, placed
+        limits.check()
+        bound = PodInfo(value | {"spec": value["spec"] | {"nodeName": decision.node}})
+        snapshot = snapshot.with_node(snapshot.nodes[decision.node].with_pod(bound))
+        name = f"{first.state.pod.name}-replica-{placed + 1}"
+        value = value | {"metadata": value["metadata"] | {"name": name, "uid": name}}
+        decision = schedule(profile, PodInfo(value), snapshot)
+    return decision, placed
+
+
+def _depends_on_others(found: Wanted) -> bool:
+    """Whether a further replica depends on what controllers do about the first: they bind volumes and count quotas."""
+    namespace = found.pod["metadata"]["namespace"]
+    has_quota = any(each["metadata"]["namespace"] == namespace for each in found.lists.get("resourcequotas", []))
+    return has_quota or any(each.keys() & {"persistentVolumeClaim", "ephemeral"} for each in found.pod["spec"].get("volumes", []))
+
+
+def _undecided(found: Wanted, decision: Decision, placed: int) -> str | None:
+    """Why the decision does not settle whether all pods get a node."""
+    if decision.node:
+        return "the others depend on volumes or quotas, and were not checked" if placed < found.replicas else None
+    offered = {each["metadata"]["name"] for each in found.lists.get("storageclasses", [])}
+    offered |= {each["spec"].get("storageClassName", "") for each in found.lists.get("persistentvolumes", [])}
+    may_be_bound = any(each["spec"].get("storageClassName", "") in offered for each in found.new_claims)
+    return "the volume controller may bind the new claim first" if may_be_bound and UNBOUND in decision.message else None
+
+
+def _decide(found: Wanted, wanted: str, profile: Profile) -> Decision:
+    if not found.lists.get("nodes"):
         raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
-    pod = PodInfo(value)
+    decision = schedule(profile, PodInfo(found.pod), Snapshot.of_lists(found.lists))
+    if decision.rejection and not decision.rejection.is_rejection:
+        raise InvalidInput(wanted, None, decision.message)
+    return decision
+
+
+def _profile(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Profile:
+    pod = PodInfo(found.pod)
     profile = next((each for each in profiles if each.scheduler_name == pod.scheduler_name), None)
     if profile is None:
         names = " or ".join(each.scheduler_name for each in profiles)
@@ -92,11 +134,7 @@ def _decide(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Decision
     for plugin in profile.pre_enqueue:
         if status := plugin.pre_enqueue(pod):
             raise InvalidInput(wanted, None, f"the pod is not scheduled yet: {', '.join(status.reasons)}")
-    profile = profile._replace(percentage_of_nodes_to_score=100, score=profile.score or (AllEqual(),))
-    decision = schedule(profile, pod, Snapshot.of_lists(lists))
-    if decision.rejection and not decision.rejection.is_rejection:
-        raise InvalidInput(wanted, None, decision.message)
-    return decision
+    return profile._replace(percentage_of_nodes_to_score=100, score=profile.score or (AllEqual(),))
 
 
 def _message(decision: Decision) -> str:
@@ -116,16 +154,8 @@ def _omissions(found: Wanted, ignored: Counter[str]) -> Iterator[str]:
     needed = ["pods", *[each for field, resources in NEEDED.items() if f'"{field}"' in spec for each in resources]]
     if missing := [each for each in needed if each not in found.lists]:
         yield f"the files have no {', '.join(missing)}"
-    if found.workload and (replicas := found.workload["spec"].get("replicas", found.workload["spec"].get("parallelism", 1))) > 1:
-        yield f"only one of {replicas} replicas was placed"
-    if _has_claim_templates(found):
-        yield "volumeClaimTemplates were not checked: give a Pod with its claims instead"
     if ignored:
         yield f"ignored: {', '.join([f'{count} {kind}' for kind, count in sorted(ignored.items())])}"
-
-
-def _has_claim_templates(found: Wanted) -> bool:
-    return bool(found.workload and found.workload["spec"].get("volumeClaimTemplates"))
 
 
 def details(decision: Decision) -> dict[str, object]:

@@ -102,20 +102,51 @@ def test_a_claim_that_exists_keeps_its_volume(placed):
 def test_what_is_not_considered_is_named(placed):
     hook = new("MutatingWebhookConfiguration", "mesh", "admissionregistration.k8s.io/v1")
     custom = new("Node", "only", "longhorn.io/v1beta2")
-    result = placed([hook, custom, custom], workload(replicas=3), workload("DaemonSet"))
+    result = placed([hook, custom, custom], workload(), workload("DaemonSet"))
     assert result.message == (
-        "default/web goes to only (only one of 3 replicas was placed) "
+        "default/web goes to only "
         "(ignored: 1 DaemonSet.apps, 1 MutatingWebhookConfiguration.admissionregistration.k8s.io, 2 Node.longhorn.io)"
     )
     assert result.details["ignored"]["Node.longhorn.io"] == 2
-    result = placed([], workload("StatefulSet", volumeClaimTemplates=[{"metadata": {"name": "data"}}]))
-    assert (result.verdict, "volumeClaimTemplates were not checked" in result.message) == (Verdict.UNKNOWN, True)
+
+
+def test_all_replicas_must_fit(placed):
+    small = pod("web", "300m")["spec"]
+    assert placed([], workload(spec=small, replicas=3)).verdict is Verdict.HOLDS
+    result = placed([], workload(spec=small, replicas=4))
+    assert (result.verdict, result.message.endswith("(3 of 4 new replicas were placed)")) == (Verdict.VIOLATED, True)
+    running = pod("", "0", nodeName="only") | {"metadata": {"name": "web-a", "labels": {"app": "web"}}}
+    assert placed([running], workload(spec=small, replicas=4)).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("mode", "replicas", "verdict"),
+    [
+        (None, 1, "violated"),
+        ("Immediate", 1, "unknown"),
+        ("WaitForFirstConsumer", 1, "holds"),
+        ("WaitForFirstConsumer", 2, "unknown"),
+    ],
+)
+def test_claim_templates(placed, mode, replicas, verdict):
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": {"requests": {"storage": "1Gi"}}}
+    classes = [new("StorageClass", "fast", "storage.k8s.io/v1", provisioner="example.com/disk", volumeBindingMode=mode)]
+    template = {"containers": [{"name": "main", "image": "web", "volumeMounts": [{"name": "data", "mountPath": "/data"}]}]}
+    claims = [{"metadata": {"name": "data"}, "spec": spec}]
+    result = placed(classes if mode else [], workload("StatefulSet", template, replicas=replicas, volumeClaimTemplates=claims))
+    assert result.verdict.value == verdict, result.message
 
 
 @pytest.mark.skipif(not FIELD.is_dir(), reason="the saved cluster is not at ../shared/testdata/field")
 @pytest.mark.parametrize(
     ("name", "fits"),
-    [("own-namespace", True), ("limit-range", False), ("priority", True), ("runtime", False), ("claim-default-class", True)],
+    [
+        *[(name, True) for name in ("own-namespace", "priority", "claim-default-class", "stateful-fits")],
+        *[
+            (name, False)
+            for name in ("limit-range", "runtime", "stateful-no-class", "replicas-apart", "replicas-large", "rolling")
+        ],
+    ],
 )
 def test_the_real_scheduler_agrees(name, fits):
     result = place([str(FIELD / "cluster.json.gz")], str(FIELD / f"{name}.yaml"), None, Limits())
