@@ -24,9 +24,8 @@ def labels_of(value: Object) -> dict[str, str]:
 
 
 def selects(owner: Object, value: Object) -> bool:
-    """Whether the selector of a controller matches an object of its namespace. An empty selector matches nothing here."""
-    selector = selector_of(owner["spec"].get("selector"))
-    return bool(selector.requirements) and selector.matches(labels_of(value))
+    """Whether the selector of a controller matches an object of its namespace. That of a Job may be empty, and matches all."""
+    return selector_of(owner["spec"].get("selector")).matches(labels_of(value))
 
 
 def candidates(view: View, resource: Resource, owner: Object) -> list[Object]:

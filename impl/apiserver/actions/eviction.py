@@ -79,14 +79,10 @@ def _budgets(namespace: str, name: str = "") -> Target:
 
 
 def _budget(pod: Object, namespace: str) -> Operation[Object | None]:
-    """The budget that covers a pod."""
+    """The budget that covers a pod. In policy/v1 an empty selector covers all pods of the namespace, and an absent one none."""
     kind, labels = POD_DISRUPTION_BUDGET, pod["metadata"].get("labels") or {}
     found = yield from storage.list_(_budgets(namespace).key, ListOptions(True), kind.strategy.fields)
-    covering = []
-    for budget in found.items:
-        selector = label_selectors.selector_of(budget["spec"].get("selector"))
-        if selector.requirements and selector.matches(labels):
-            covering.append(budget)
+    covering = [each for each in found.items if label_selectors.selector_of(each["spec"].get("selector")).matches(labels)]
     if len(covering) > 1:
         message = "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support."
         raise ApiError(500, "", message)

@@ -198,3 +198,11 @@ def test_time_to_live() -> None:
     assert "deletionTimestamp" not in bench.get("Job", "work")["metadata"]
     bench.settle(40)
     assert bench.get("Job", "work")["metadata"]["finalizers"] == ["foregroundDeletion"]
+
+
+def test_an_empty_selector_selects_all_pods() -> None:
+    bench = Bench(JOB)
+    pod = {"containers": [{"name": "main", "image": "app:1"}], "restartPolicy": "Never"}
+    template = {"metadata": {"labels": {"a": "b"}}, "spec": pod}
+    bench.create("Job", "work", spec={"template": template, "manualSelector": True, "selector": {}})
+    assert (counts(bench), len(bench.all("Pod"))) == ({"active": 1}, 1)
