@@ -13,6 +13,7 @@ from hashlib import sha256
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver import openapi
+from kubeproof.impl.apiserver.errors import method_not_allowed
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.representation import accepted
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -27,7 +28,7 @@ VERSION = {
     "gitVersion": "v1.36.3",
 }
 """The Kubernetes that the server answers like."""
-HEALTH = ("/healthz", "/livez", "/readyz")
+HEALTH = frozenset(f"/{probe}{check}" for probe in ("healthz", "livez", "readyz") for check in ("", "/etcd", "/log", "/ping"))
 ORDER = (
     *(
         "",
@@ -84,11 +85,19 @@ class Discovery:
         self._openapi = openapi.Documents(self._groups)
 
     def answer(self, request: Request) -> Response | None:
-        """The response to a request, or None if it is about objects."""
-        if request.method != "GET":
-            return None
+        """The response to a request, or None if it is about objects. Raises ApiError."""
         path = request.path.rstrip("/")
-        match path.split("/")[1:]:
+        if path in HEALTH:
+            return Response(200, "ok")
+        elements = path.split("/")[1:]
+        found = self._document(elements, request)
+        takes_any_method = elements[:1] == ["apis"] and len(elements) <= 2  # the aggregator serves these, not the router
+        if found and request.method != "GET" and not takes_any_method:
+            raise method_not_allowed()
+        return found
+
+    def _document(self, elements: list[str], request: Request) -> Response | None:
+        match elements:
             case ["api" | "apis" as root] if _wants_everything(request):
                 document = self._aggregated([group for group in self._groups if bool(group) == (root == "apis")])
                 return _tagged(document, request, ";".join(["application/json", *map("=".join, AGGREGATED.items())]))
@@ -111,7 +120,7 @@ class Discovery:
             case ["openapi", "v3", *rest]:
                 described = self._openapi.at("/".join(rest))
                 return _tagged(described, request) if described else None
-        return Response(200, "ok") if path in HEALTH else None
+        return None
 
     def _group(self, group: str) -> Object:
         versions = [{"groupVersion": f"{group}/{version}", "version": version} for version in self._groups[group]]
@@ -119,8 +128,8 @@ class Discovery:
 
     def _resources(self, group: str, version: str) -> Object:
         resources = [each for kind in self._groups[group][version] for each in _described(kind)]
-        group_version = f"{group}/{version}" if group else version
-        return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group_version, "resources": resources}
+        names = {"apiVersion": "v1", "groupVersion": f"{group}/{version}"} if group else {"groupVersion": version}
+        return {"kind": "APIResourceList", **names, "resources": resources}
 
     def _aggregated(self, groups: Iterable[str]) -> Object:
         items = []

@@ -101,6 +101,13 @@ class ApiError(Exception):
         }
 
 
+class NoRoute(ApiError):
+    """The router has no handler for the media types of a request (apiserver, pkg/server/handler.go, serviceErrorHandler)."""
+
+    def status(self) -> dict[str, Any]:
+        return super().status() | {"details": {}}
+
+
 class TooEarly(ApiError):
     """The server has not seen the version of the store that the client has from somewhere else."""
 

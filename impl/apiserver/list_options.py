@@ -58,7 +58,7 @@ def is_true(query: Mapping[str, str], name: str) -> bool:
 
 
 def _integer(query: Mapping[str, str], name: str) -> int:
-    text = query.get(name) or "0"
+    text = query.get(name, "0")
     try:
         return int(text)
     except ValueError:

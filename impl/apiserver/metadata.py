@@ -81,7 +81,8 @@ def validated(value: Object, old: Object | None, strategy: Strategy) -> Iterator
     """Problems with an object's metadata, or with their change."""
     metadata = value["metadata"]
     name, prefix = metadata.get("name") or "", metadata.get("generateName") or ""
-    if prefix and (problem := strategy.name_format.problem(re.sub("(?<=.)-$", "a", prefix)[:PREFIX_MAX])):
+    # As in Kubernetes (maskTrailingDash), the whole prefix must be a name, though only its beginning is used.
+    if prefix and (problem := strategy.name_format.problem(re.sub(".-$", "a", prefix))):
         yield invalid_value("metadata.generateName", prefix, problem)
     if not name:
         yield required("metadata.name", "name or generateName is required")

@@ -37,11 +37,13 @@ def accepted(accept: str) -> tuple[Mapping[str, str], ...]:
     )
 
 
-def wanted(request: Request, kind: Kind, now: str) -> Representation:
+def wanted(request: Request, kind: Kind, now: str, verb: str = "") -> Representation:
     """The representation that a request wants most. Raises ApiError if it accepts none that there is."""
     for given in accepted(request.headers.get("accept", "")):
         form = given.get("as", WHOLE).removesuffix("List")
         if form == WHOLE or (form in (METADATA, TABLE) and (given.get("g"), given.get("v")) == ("meta.k8s.io", "v1")):
+            if form == METADATA and verb in ("get", "list") and (given["as"] == METADATA) != (verb == "get"):
+                raise ApiError(406, "NotAcceptable", f"you requested {given['as']}, which does not fit a {verb} request")
             include = request.query.get("includeObject") or "Metadata"
             if form == TABLE and include not in INCLUDED:
                 raise bad_request(f"unrecognized includeObject value: {include!r}")

@@ -14,13 +14,13 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.custom.served import ServedKinds
 from kubeproof.impl.apiserver.delete_options import delete_options
 from kubeproof.impl.apiserver.deletion import delete
-from kubeproof.impl.apiserver.errors import ApiError, TooEarly, method_not_allowed, no_such_address
-from kubeproof.impl.apiserver.list_options import is_true
+from kubeproof.impl.apiserver.errors import ApiError, TooEarly, no_such_address
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches import patch
 from kubeproof.impl.apiserver.paths import Directory, Target
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.representation import Representation
+from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -66,7 +66,6 @@ class ApiServer:
                 raise no_such_address()
             if deprecation := target.kind.strategy.deprecation:
                 context.warnings.append(deprecation)
-            read_options(context, request)
             code, body = yield from self._answered(request, target, context)
             return Response(code, body, tuple(context.warnings), awaited_version=context.awaited_version)
         except ApiError as error:
@@ -76,11 +75,14 @@ class ApiServer:
 
     def _answered(self, request: Request, target: Target, context: Context) -> Operation[tuple[int, Object | Watch]]:
         action = action_of(target)
+        verb = "" if action else verb_of(request, target)
+        require_route(request, target)
+        read_options(context, request)
         if action is not None:
             code, value = yield from action(self.admission, target, request, context)
             return code, encode(value) if isinstance(value, dict) else value
-        show = representation.wanted(request, target.kind, context.now)
-        match _verb(request, target):
+        show = representation.wanted(request, target.kind, context.now, verb)
+        match verb:
             case "get":
                 return 200, representation.shown((yield from reads.get(self.caches, request, target)), show)
             case "list":
@@ -101,9 +103,7 @@ class ApiServer:
                 options = delete_options(request)
                 value, is_gone = yield from delete(target, options, self.admission, context)
                 return 200 if is_gone or options.orphan_dependents is not False else 202, representation.shown(value, show)
-            case "deletecollection":
-                return 200, (yield from self._delete_collection(request, target, context, show))
-        raise method_not_allowed()
+        return 200, (yield from self._delete_collection(request, target, context, show))
 
     # ---- writes
 
@@ -129,19 +129,3 @@ class ApiServer:
                 if error.code != 404:
                     raise
         return reads.shown(found, target, show)
-
-
-def _verb(request: Request, target: Target) -> str:
-    """Verb of the request, as authorization names it; "" if the address does not have the method."""
-    if target.is_watch or (request.method == "GET" and not target.name and is_true(request.query, "watch")):
-        return "watch" if request.method == "GET" else ""
-    if target.name:
-        verb = {"GET": "get", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}.get(request.method, "")
-        return "" if verb == "delete" and target.subresource else verb
-    if request.method == "GET":
-        return "list"
-    if not target.is_collection:
-        return ""
-    if request.method == "DELETE":
-        return "deletecollection" if target.kind.strategy.deletes_collections else ""
-    return "create" if request.method == "POST" else ""

@@ -191,7 +191,8 @@ def _delete(pod: Object) -> Generator[Request, Response, None]:
 def _new_pod(situation: Situation, ordinal: int) -> Object:
     """A pod below the partition comes back with the template that it had."""
     stateful_set, strategy = situation.stateful_set, situation.stateful_set["spec"]["updateStrategy"]
-    partition = (strategy.get("rollingUpdate") or {}).get("partition", 0)
+    # Without rollingUpdate, Kubernetes goes by the status (pkg/controller/statefulset, newVersionedStatefulSetPod).
+    partition = (strategy.get("rollingUpdate") or {}).get("partition", stateful_set["status"].get("currentReplicas", 0))
     is_old = strategy["type"] == "RollingUpdate" and ordinal in situation.ordinals[:partition]
     revision = situation.current if is_old else situation.latest
     pod = pod_of(template_in(revision), stateful_set)

@@ -15,6 +15,7 @@ from kubeproof.impl.apiserver.admission.service_families import FAMILY, align_ad
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause, internal_error, invalid_value
 from kubeproof.impl.apiserver.metadata import later
+from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.registry.service import WITH_NODE_PORTS, is_headless, needs_health_check
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
 from kubeproof.impl.apiserver.strategy import Object
@@ -107,6 +108,7 @@ class Allocation:
         if spec["type"] == "ExternalName" or is_headless(spec) or (old is not None and old["type"] != "ExternalName"):
             return
         wanted = spec.get("clusterIP", "")
+        self._require_name(wanted)
         if wanted:
             number = int(IPv4Address(wanted))
             problem = "the provided network does not match the current range"
@@ -192,6 +194,13 @@ class Allocation:
     def _note(self, reserved: Number) -> None:
         self._reserved.append(reserved)
         self._write.undo.append(reservations.release(*reserved))
+
+    def _require_name(self, address: str) -> None:
+        """Kubernetes reserves an address by an IPAddress object that names the service, before it validates the service."""
+        assert self._write.value is not None
+        metadata = self._write.value["metadata"]
+        if PATH_SEGMENT.problem(metadata.get("name") or metadata.get("generateName") or "") and not self._context.dry_run:
+            self._reject(invalid_value("spec.clusterIPs", [address], "failed to allocate IP: the service needs a valid name"))
 
     def _reject(self, cause: Cause) -> NoReturn:
         assert self._write.value is not None

@@ -21,6 +21,7 @@ from kubeproof.impl.apiserver.writes import conflict, update, update_or_create
 JSON_PATCH = "application/json-patch+json"
 MERGE_PATCH = "application/merge-patch+json"
 STRATEGIC_MERGE_PATCH = "application/strategic-merge-patch+json"
+PATCHES = (JSON_PATCH, MERGE_PATCH, STRATEGIC_MERGE_PATCH, APPLY_PATCH)
 
 
 def patch(request: Request, target: Target, admission: Admission, context: Context) -> Operation[tuple[int, Object]]:
@@ -52,7 +53,7 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
 
 def _require_known(media_type: str, kind: Kind) -> None:
     """Raise ApiError for another media type than those of patches. Strategic merge needs the type of the kind."""
-    known = (JSON_PATCH, MERGE_PATCH, *([] if kind.strategy.is_custom else [STRATEGIC_MERGE_PATCH]), APPLY_PATCH)
+    known = [each for each in PATCHES if each != STRATEGIC_MERGE_PATCH or not kind.strategy.is_custom]
     if media_type not in known:
         raise unsupported_media_type(*known)
 

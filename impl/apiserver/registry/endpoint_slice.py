@@ -32,6 +32,8 @@ class EndpointSliceStrategy(Strategy):
         yield from checks.choice("addressType", kind, ADDRESS_TYPES)
         if old is not None:
             yield from checks.immutable("addressType", kind, old["addressType"])
+            if endpoints == (old.get("endpoints") or []):
+                endpoints = []  # only changed ones are validated again
         if len(endpoints) > ENDPOINTS_MAX:
             yield too_many("endpoints", len(endpoints), ENDPOINTS_MAX)
         else:

@@ -8,7 +8,7 @@ from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import at_least, between, choice, domain_prefixed, immutable, qualified, supports
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, duplicate, invalid_value, not_supported, required, too_long, too_many
-from kubeproof.impl.apiserver.names import LABEL
+from kubeproof.impl.apiserver.names import LABEL, is_value
 from kubeproof.impl.apiserver.registry import job_status, pod_template
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
@@ -48,12 +48,14 @@ class JobStrategy(Strategy):
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {}
         spec, metadata = value["spec"], value["metadata"]
+        has_labels = bool(spec["template"]["metadata"].get("labels"))
         if not spec["manualSelector"]:
             template, selector = spec["template"]["metadata"], part(spec, "selector")
             template["labels"] = _generated_labels(metadata) | (template.get("labels") or {})
             own = {"batch.kubernetes.io/controller-uid": metadata["uid"]}
             selector["matchLabels"] = own | (selector.get("matchLabels") or {})
-        _share_labels(value)
+        if has_labels or is_value(metadata.get("name") or ""):  # Kubernetes validates it before it shares generated labels alone
+            _share_labels(value)
 
     def prepare_for_update(self, value: Object, old: Object, subresource: str) -> None:
         super().prepare_for_update(value, old, subresource)
@@ -75,8 +77,8 @@ class JobStrategy(Strategy):
         yield from causes or pod_template.unselected_problems(spec["template"], spec.get("selector"))
         if old is not None:
             yield from _changes(spec, old)
-        elif not spec["manualSelector"] and not causes:
-            yield from _generated_problems(spec, _generated_labels(metadata))
+        if not spec["manualSelector"] and spec.get("selector") is not None:
+            yield from _generated_problems(spec, _generated_labels(metadata), has_valid_selector=not causes)
         if spec["completionMode"] == "Indexed" and spec.get("completions"):
             longest = f"{metadata.get('name')}-{spec['completions'] - 1}"
             if problem := LABEL.problem(longest):
@@ -210,13 +212,15 @@ def _exit_codes(codes: Object, containers: Sequence[str | None], field: str) -> 
             yield invalid_value(f"{field}.values[{number}]", 0, "must not be 0 for the In operator")
 
 
-def _generated_problems(spec: Object, labels: Mapping[str, str]) -> Iterator[Cause]:
-    """The client may have set some of the labels that the server generates."""
-    given = spec["template"]["metadata"]["labels"]
+def _generated_problems(spec: Object, labels: Mapping[str, str], *, has_valid_selector: bool) -> Iterator[Cause]:
+    """The client may have set, changed or removed some of the labels that the server generates."""
+    given = spec["template"]["metadata"].get("labels") or {}
     for name, value in labels.items():
-        if given[name] != value:
+        if name not in given:
+            yield required(f"spec.template.metadata.labels[{name}]", f"must be '{value}'")
+        elif given[name] != value:
             yield invalid_value(f"spec.template.metadata.labels[{name}]", given[name], f"must be '{value}'")
-    if not label_selectors.selector_of(spec["selector"]).matches(labels):
+    if has_valid_selector and not label_selectors.selector_of(spec["selector"]).matches(labels):
         yield invalid_value("spec.selector", spec["selector"], "`selector` not auto-generated")
 
 

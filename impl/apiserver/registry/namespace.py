@@ -22,15 +22,14 @@ class NamespaceStrategy(Strategy):
     deletes_collections = False
 
     def default(self, value: Object) -> None:
-        metadata = value["metadata"]
-        if metadata.get("name"):
-            metadata["labels"] = (metadata.get("labels") or {}) | {NAME_LABEL: metadata["name"]}
+        _label(value["metadata"])
         fill(value["status"], phase="Active")
 
     def prepare_for_create(self, value: Object) -> None:
         finalizers = value["spec"].get("finalizers") or []
         value["spec"] = {"finalizers": finalizers if "kubernetes" in finalizers else [*finalizers, "kubernetes"]}
         value["status"] = {"phase": "Active"}
+        _label(value["metadata"])  # a generated name is known only now
 
     def prepare_for_update(self, value: Object, old: Object, subresource: str) -> None:
         if subresource != "finalize":
@@ -60,6 +59,11 @@ class NamespaceStrategy(Strategy):
 
     def is_kept(self, value: Object) -> bool:
         return self.ignores_deletion(value) or super().is_kept(value)
+
+
+def _label(metadata: Object) -> None:
+    if metadata.get("name"):
+        metadata["labels"] = (metadata.get("labels") or {}) | {NAME_LABEL: metadata["name"]}
 
 
 NAMESPACE = Kind("", "v1", "Namespace", "namespaces", NamespaceStrategy(), namespaced=False, short_names=("ns",))

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_most_all, conditions, supports
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
+from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 COUNTS = ("currentHealthy", "desiredHealthy", "disruptionsAllowed", "expectedPods")
@@ -17,6 +18,7 @@ CONDITION = "DisruptionAllowed"
 class PodDisruptionBudgetStrategy(Strategy):
     """Only who has seen the present state may change a budget."""
 
+    name_format = PATH_SEGMENT
     keeps_generation = True
     updates_without_version = False
     subresources = ("status",)

@@ -40,9 +40,10 @@ class StatefulSetStrategy(Strategy):
         fill(spec, podManagementPolicy="OrderedReady", replicas=1, revisionHistoryLimit=10)
         fill(part(spec, "persistentVolumeClaimRetentionPolicy"), whenDeleted="Retain", whenScaled="Retain")
         strategy = spec["updateStrategy"]
-        fill(strategy, type="RollingUpdate")
-        if strategy["type"] == "RollingUpdate":
-            fill(part(strategy, "rollingUpdate"), partition=0)
+        if not strategy.get("type"):  # a client that names the type gets no rollingUpdate
+            fill(strategy, type="RollingUpdate", rollingUpdate={})
+        if strategy["type"] == "RollingUpdate" and strategy.get("rollingUpdate") is not None:
+            fill(strategy["rollingUpdate"], partition=0)
         for claim in spec.get("volumeClaimTemplates") or ():
             _default_claim(claim)
 

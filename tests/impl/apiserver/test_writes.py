@@ -122,7 +122,7 @@ def test_a_collection_is_deleted_as_far_as_it_is_selected(client: Client) -> Non
         ({"name": "A"}, "name"),
         ({"name": "a" * 254}, "name"),
         ({"name": "a..b"}, "name"),
-        ({"generateName": "A-"}, "generateName"),
+        ({"generateName": "Ab-"}, "generateName"),
         ({"labels": {"a b": ""}}, "labels"),
         ({"labels": {"a": "x" * 64}}, "labels"),
         ({"labels": {"/a": "x"}}, "labels"),
