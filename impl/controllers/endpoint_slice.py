@@ -40,26 +40,33 @@ def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
             yield Key(key_of(change.value).namespace, labels[SERVICE_NAME])
 
 
-def _reconcile(limit: int, view: View, _memory: None, key: Key, _now: float) -> Step:
+def _reconcile(limit: int, view: View, known: frozenset[Key] | None, key: Key, _now: float) -> Step:
+    """`known` are the slices that the service had in the last step."""
     service = view.get(SERVICES, key)
     if service is None or not services.selects_pods(service):
         return None
     pods, is_complete = services.pods_of(view, service), True
     if not service["spec"].get("publishNotReadyAddresses"):
-        present = [pod for pod in pods if _node(view, pod)]
-        is_complete = len(present) == len(pods)
-        pods = present
+        placed = [pod for pod in pods if _node(view, pod)]
+        is_complete = len(placed) == len(pods)
+        pods = placed
     own = [
         each
         for each in view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
         if each["metadata"]["labels"].get(MANAGED_BY) == NAME and not is_deleted(each)
     ]
+    names = frozenset(map(key_of, own))
+    missing = [view.get(ENDPOINT_SLICES, each) for each in (known or names) - names]
+    if any(each and not is_deleted(each) for each in missing):
+        # Somebody has changed the labels of a slice. Kubernetes then takes its cache for outdated, and writes no slice of the
+        # service (k8s.io/endpointslice, util/endpointslice_tracker.go, StaleSlices).
+        return Next(known)
     families = service["spec"].get("ipFamilies") or ["IPv4"]
     for family in families:
         yield from _write(view, service, pods, [each for each in own if each["addressType"] == family], family, limit)
     other = [each for each in own if each["addressType"] not in families]
     yield from written(planned(other, (), {}, limit, {}), key.namespace)
-    return None if is_complete else Next(has_failed=True)  # pods of unknown nodes are left out, and tried again
+    return Next(names, has_failed=not is_complete)  # pods of unknown nodes are omitted, and tried again
 
 
 def _write(view: View, service: Object, pods: list[Object], old: list[Object], family: str, limit: int) -> Step:

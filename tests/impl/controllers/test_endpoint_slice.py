@@ -109,3 +109,17 @@ def test_labels_and_foreign_slices() -> None:
     assert own["metadata"]["labels"]["team"] == "red"
     cluster.do("DELETE", f"{SLICES}/{own['metadata']['name']}")
     assert sizes(cluster) == [0, 1], "a deleted slice comes back"
+
+
+@pytest.mark.parametrize("label", ["endpointslice.kubernetes.io/managed-by", "kubernetes.io/service-name"])
+def test_a_slice_with_changed_labels_is_not_replaced_until_it_is_deleted(label: str) -> None:
+    cluster = world()
+    add_pod(cluster, "a")
+    (path,) = [f"{SLICES}/{each['metadata']['name']}" for each in cluster.get(SLICES)["items"]]
+    cluster.patch(path, {"metadata": {"labels": {label: "other"}}})
+    add_pod(cluster, "b")
+    assert sizes(cluster) == [1]
+    cluster.do("DELETE", path)
+    cluster.patch(f"{SERVICES}/web", {"metadata": {"annotations": {"a": "b"}}})
+    cluster.settle()
+    assert sizes(cluster) == [2]
