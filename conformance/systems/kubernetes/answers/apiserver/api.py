@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from random import Random
@@ -15,8 +14,9 @@ from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference, VersionBetween
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, AnswersProperty, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options
 from kubeproof.impl.apiserver.messages import Request
@@ -73,21 +73,16 @@ class OpenWatch(NamedTuple):
         return event._replace(object=event.object | {"metadata": metadata})
 
 
-class ApiChecker:
+class ApiChecker(ComparingChecker):
     """Judges the answers in order. `events` counts those that are accepted."""
 
-    assumptions = 0
-
     def __init__(self) -> None:
-        self.events = 0
+        super().__init__(SAME_ANSWERS, "the recording has no response")
         self._clock = Clock()
         self._server = Alone(self._clock, Random(0))
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._comparison = Comparison()
-
-    def judged(self) -> Iterable[AnswersProperty]:
-        return (SAME_ANSWERS,)
 
     def take(self, line: int, exchange: Exchange) -> None:
         """Judge an answer. Raises OtherAnswer or CannotBeJudged."""
@@ -113,6 +108,7 @@ class ApiChecker:
             difference = Difference("code", code, exchange.code)
         if difference:
             raise OtherAnswer(line, str(exchange), difference)
+        self.has_compared = True
 
     def _answered(self, exchange: Exchange) -> tuple[int, Any]:
         """The answer of the reference. What an open watch shows is compared when it is closed."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from random import Random
 from typing import Any
 
@@ -22,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
     Response,
     WatchEvent,
 )
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, AnswersProperty, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
+from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.watch import Event as Change
@@ -41,13 +42,11 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     return run, RunChecker(options)
 
 
-class RunChecker:
+class RunChecker(ComparingChecker):
     """Judges the events in order. `events` counts those that are accepted."""
 
-    assumptions = 0
-
     def __init__(self, options: Options) -> None:
-        self.events = 0
+        super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
         self._server = Alone(lambda: self._time, Random(options.seed))
         self._names: dict[int, str] = {}
@@ -57,9 +56,6 @@ class RunChecker:
         self._watches: dict[int, Watch] = {}
         self._shown: dict[int, list[Change]] = {}
         """Events of the reference's watches that are not compared yet."""
-
-    def judged(self) -> Iterable[AnswersProperty]:
-        return (SAME_ANSWERS,)
 
     def take(self, line: int, event: Event) -> None:
         """Judge an event. Raises OtherAnswer or CannotBeJudged."""
@@ -72,6 +68,7 @@ class RunChecker:
                 self._compare_event(line, event)
             case Compact():
                 self._server.run(storage.compact(event.args.revision))
+        self.has_compared |= isinstance(event, Response | WatchEvent)
         self.events += 1
 
     def _send(self, event: Request) -> None:

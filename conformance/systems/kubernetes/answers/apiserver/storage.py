@@ -16,18 +16,20 @@ from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Described, Difference
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import (
     SAME_ANSWERS,
-    AnswersProperty,
     Asked,
     OtherAnswer,
 )
+from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.impl.apiserver import storage
-from kubeproof.impl.apiserver.selectors import fields_of, parse_fields, parse_labels
+from kubeproof.impl.apiserver.selectors import InvalidSelector, fields_of, parse_fields, parse_labels
 from kubeproof.impl.apiserver.storage import ContinueToken, ListOptions, Preconditions, VersionMatch
 from kubeproof.impl.apiserver.storage.objects import Object, parsed_version, prepared
 from kubeproof.impl.store import Server, StoreError
+from kubeproof.impl.store.errors import ErrCompacted, ErrFutureRev
 from kubeproof.impl.store.requests import CompactionRequest, Request, Response
 
 Answer = dict[str, Any]
+MATCHES = {each.value: each for each in VersionMatch}
 
 
 class Token(Struct):
@@ -42,7 +44,7 @@ class Options(Struct, rename="camel", forbid_unknown_fields=True):
 
     recursive: bool = False
     resource_version: str = ""
-    resource_version_match: VersionMatch = VersionMatch.UNSET
+    resource_version_match: str = ""
     limit: int = 0
     continue_: Token | str = field(name="continue", default="")
     label_selector: str = ""
@@ -135,6 +137,10 @@ class _RejectedByCaller(storage.StorageError):
     """The caller's function has returned an error."""
 
 
+class _IllegalOption(Exception):
+    """An option has a value that the storage interface does not have."""
+
+
 ERRORS: dict[type[storage.StorageError], str] = {
     storage.AlreadyExists: "AlreadyExists",
     storage.BadRequest: "BadRequest",
@@ -153,13 +159,11 @@ OF_OBJECTS = ("AlreadyExists", "NotFound", "PreconditionFailed", "Rejected")
 """Errors that depend on what has become of an object."""
 
 
-class StorageChecker:
+class StorageChecker(ComparingChecker):
     """Judges the steps in order. `events` counts those that are accepted."""
 
-    assumptions = 0
-
     def __init__(self) -> None:
-        self.events = 0
+        super().__init__(SAME_ANSWERS, "the recording has no response")
         self._server = Server.alone()
         self._history = Server.alone()  # the same writes, and nothing is compacted
         self._changes: list[tuple[str, Answer]] = []
@@ -170,9 +174,6 @@ class StorageChecker:
     def revision(self) -> int:
         """The newest resourceVersion."""
         return self._server.store.revision
-
-    def judged(self) -> tuple[AnswersProperty, ...]:
-        return (SAME_ANSWERS,)
 
     def take(self, line: int, step: Step) -> None:
         """Judge a step. Raises OtherAnswer or CannotBeJudged."""
@@ -188,6 +189,7 @@ class StorageChecker:
         for wrong in [each for each in step.wrong if each != step.answer]:
             if wrong in (self.right(step.request, wrong)[0] if step.request.op == "Watch" else right):
                 raise OtherAnswer(line, str(step), Difference("wrong", NOT_RIGHT, wrong))
+        self.has_compared = True
         self.events += 1
 
     def _excluding(self, step: Step, nearest: Answer, right: Sequence[Answer]) -> list[Asked]:
@@ -214,6 +216,14 @@ class StorageChecker:
 
     def right(self, request: StepRequest, answer: Answer) -> tuple[list[Answer], Answer | None]:
         """All right answers, and the event that a watch on everything shows. A recorded watch says how far it goes."""
+        try:
+            return self._right(request, answer)
+        except (_IllegalOption, InvalidSelector, ErrCompacted, ErrFutureRev):
+            # The storage interface gives these errors no type, so recorders name them as they like.
+            error = answer.get("error")
+            return [{"error": "BadRequest" if error in (None, "", *OF_OBJECTS) else error}], None
+
+    def _right(self, request: StepRequest, answer: Answer) -> tuple[list[Answer], Answer | None]:
         match request.op:
             case "Get":
                 return self._gets(request), None
@@ -275,6 +285,14 @@ class StorageChecker:
     def _lists(self, request: StepRequest) -> list[Answer]:
         options = _options(request.options)
         right = [_answered(lambda: _list(storage.run(storage.list_(request.key, options), self._answer)))]
+        if "error" in right[0] and right[0]["error"] not in ("Expired", "TooLargeResourceVersion"):
+            return right
+        if (
+            request.options.resource_version_match not in MATCHES
+            and options.resource_version
+            and not (options.recursive and options.continue_)
+        ):
+            raise _IllegalOption  # it is read only with a version, and before the store is (pkg/storage/util.go)
         if "error" in right[0] or not options.resource_version:
             return right
         # A cache ignores the limit of a list at version 0.
@@ -360,7 +378,7 @@ def _options(given: Options) -> ListOptions:
     return ListOptions(
         given.recursive,
         given.resource_version,
-        given.resource_version_match,
+        MATCHES.get(given.resource_version_match, VersionMatch.UNSET),
         given.limit,
         ContinueToken(token.key, token.resource_version).encode() if isinstance(token, Token) else token,
         parse_labels(given.label_selector),

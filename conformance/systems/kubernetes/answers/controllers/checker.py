@@ -12,6 +12,7 @@ from msgspec import UNSET
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described, shown
+from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import differences, new_cloud
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Cluster, Sent, Unrest
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names
@@ -108,13 +109,11 @@ class OtherState(Rejected):
         return f"{': '.join(filter(None, where))}: expected {self._expected}, seen {self._seen}"
 
 
-class ControllersChecker:
+class ControllersChecker(ComparingChecker):
     """Takes the steps in order. `events` counts those after which all is the same."""
 
-    assumptions = 0
-
     def __init__(self, header: ControllersHeader) -> None:
-        self.events = 0
+        super().__init__(SAME_AT_REST, "no step has an object at rest, a write, or a request to a listed kind")
         self._header = header
         self._cluster, self._names = Cluster(), Names()
         roles = self._cluster.send(get(resource_of(KINDS_BY_NAME["ClusterRole"]).everywhere)).body["items"]
@@ -132,9 +131,6 @@ class ControllersChecker:
         self._names.rest(0, self._objects())
         self._cluster.writes = []
 
-    def judged(self) -> Iterable[ControllersProperty]:
-        return (SAME_AT_REST,)
-
     def take(self, line: int, step: Step) -> None:
         """Take a step and compare. Raises OtherState or CannotBeJudged."""
         self._cluster.run_for(PAUSE_S)
@@ -150,12 +146,21 @@ class ControllersChecker:
         except (KeyError, TypeError, AttributeError) as error:
             raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
         sent, self._cluster.writes = self._cluster.writes, []
-        state = self._names.rest(step.number, self._objects())
-        for difference in self._differences(line, step, answers, state):
+        objects = self._objects()
+        state = self._names.rest(step.number, objects)
+        for difference in self._differences(line, step, answers, state, self._names.whole(objects)):
             raise OtherState(difference)
         for difference in self._changes(line, step, sent):
             raise OtherState(difference)
+        self.has_compared |= self._has_facts(step)
         self.events += 1
+
+    def _has_facts(self, step: Step) -> bool:
+        """Whether a step states something that can be wrong. That no object of a kind is left after a request is a fact, too."""
+        kinds = {action.get("object", action).get("kind") for action in step.do}
+        return not kinds.isdisjoint(self._header.kinds) or any(
+            line.at_rest or line.answer or line.write or line.cloud_calls or line.cloud_has for _, line in step.facts
+        )
 
     def _objects(self) -> list[Found]:
         """All objects that a recording lists."""
@@ -176,7 +181,9 @@ class ControllersChecker:
             return each.namespace in self._header.namespaces and (not is_default or self._header.controller in ABOUT_THEM)
         return each.kind != "ClusterRole" or each.uid not in self._roles
 
-    def _differences(self, line: int, step: Step, answers: list[Response], state: dict[str, Object]) -> Iterator[Difference]:
+    def _differences(
+        self, line: int, step: Step, answers: list[Response], state: dict[str, Object], whole: dict[str, Object]
+    ) -> Iterator[Difference]:
         varies = [each for fact in step.facts for each in fact.line.varies]
         recorded = {fact.line.at_rest: fact for fact in step.facts if fact.line.at_rest}
         expected_answers = [(answer.code, answer.body.get("reason")) for answer in answers]
@@ -188,7 +195,7 @@ class ControllersChecker:
         unsteady = {NUMBER.sub("~", each.partition(": only in")[0]) for each in varies if ": only in" in each}
         for path, fact in recorded.items():
             if path in state:
-                for field, expected, seen in _fields(state[path], fact.line.object_):
+                for field, expected, seen in _fields(_completed(state[path], whole[path], fact.line.object_), fact.line.object_):
                     if not _may_vary(path, field, varies):
                         yield Difference(fact.number, step.number, path, field, expected, seen)
             elif NUMBER.sub("~", path) not in unsteady:
@@ -208,6 +215,17 @@ class ControllersChecker:
                 yield Difference(line, step.number, str(change), "", *times)
         if not varies and (wrong := out_of_order(changes, orders)):
             yield Difference(line, step.number, "order of changes", "", *[Described(str(each)) for each in wrong])
+
+
+def _completed(form: Any, whole: Any, recorded: Any) -> Any:
+    """The normal form with the further fields that a recorder has kept. These are compared with the whole object."""
+    if not (isinstance(form, dict) and isinstance(whole, dict) and isinstance(recorded, dict)):
+        return form
+    kept = recorded.keys() & whole.keys()
+    return form | {
+        name: _completed(form.get(name, {} if isinstance(whole[name], dict) else whole[name]), whole[name], recorded[name])
+        for name in kept
+    }
 
 
 def _fields(expected: Any, seen: Any, field: str = "") -> Iterator[tuple[str, Any, Any]]:

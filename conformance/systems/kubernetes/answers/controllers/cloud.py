@@ -8,15 +8,22 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Object
 from kubeproof.impl.cloud import Behaviour, Cloud
-from kubeproof.impl.cloud.calls import Change
+from kubeproof.impl.cloud.calls import Change, InstanceMetadata, Read
 from kubeproof.impl.cloud.resources import Instance, Resources, Route
+
+
+class RecordedCloud(Cloud):
+    """The cloud of the recordings finds an instance by the name of its node, whatever provider ID the node has."""
+
+    def answer(self, call: Read | Change, now: float) -> Any:
+        return super().answer(type(call)(call.node) if isinstance(call, InstanceMetadata) else call, now)
 
 
 def new_cloud(nodes: int) -> Cloud:
     """The cloud at the beginning, with an instance for each node."""
     names = [(number, f"node-{number}") for number in range(1, nodes + 1)]
     instances = (Instance(name, f"demo://{name}", "small", "zone-a", "region-1", f"192.0.2.{number}") for number, name in names)
-    return Cloud(Resources(tuple(instances)))
+    return RecordedCloud(Resources(tuple(instances)))
 
 
 def set_cloud(cloud: Cloud, now: float, given: Object) -> None:

@@ -8,8 +8,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.systems.kubernetes.answers.controllers.normal_form import normal_form
+from kubeproof.conformance.systems.kubernetes.answers.controllers.normal_form import clean, normal_form
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Object
 from kubeproof.impl.apiserver.metadata import GENERATED, PREFIX_MAX
 
@@ -58,18 +57,11 @@ class Names:
         self._addresses: dict[str, str] = {}
         self._paths: dict[str, str] = {}
         """KIND/NAME in the recording, by that in the cluster."""
-        self._actual: dict[tuple[str, str, str], tuple[str, str]] = {}
+        self._actual: dict[tuple[str, str, str], str] = {}
 
     def actual(self, kind: str, namespace: str, shown: str) -> str:
         """The name of an object in the cluster. It is the same unless the server, or a hash, has made it."""
-        return self._actual.get((kind, namespace, shown), (shown, ""))[0]
-
-    def uid(self, kind: str, shown: str) -> str:
-        """The uid of an object."""
-        for (known, _, name), (_, uid) in self._actual.items():
-            if (known, name) == (kind, shown):
-                return uid
-        raise CannotBeJudged(f"uid: expected an object of the last rest, got {kind}/{shown}")
+        return self._actual.get((kind, namespace, shown), shown)
 
     def rest(self, step: int, objects: Iterable[Found]) -> dict[str, Object]:
         """All objects at rest in normal form, by KIND/NAMESPACE/NAME."""
@@ -81,8 +73,12 @@ class Names:
             self._note_uid(each)
         self._addresses = {each.value["status"]["podIP"]: each.uid for each in found if _has_address(each)}
         self._number(found)
-        self._actual = {(each.kind, each.namespace, self._shown[each.uid]): (each.name, each.uid) for each in found}
+        self._actual = {(each.kind, each.namespace, self._shown[each.uid]): each.name for each in found}
         return {self._path(each): self._form(each) for each in found}
+
+    def whole(self, objects: Iterable[Found]) -> dict[str, Object]:
+        """The objects of the last rest with all their fields, by KIND/NAMESPACE/NAME."""
+        return {self._path(each): self._with_texts(clean(each.value)) for each in objects}
 
     def shown(self, kind: str, name: str) -> str:
         """The name in the recording of an object of the cluster, also of one that is gone."""
@@ -135,6 +131,8 @@ class Names:
     def _with_texts(self, value: Any) -> Any:
         if isinstance(value, dict):
             texts = {name: self._with_texts(each) for name, each in value.items()}
+            if "uid" in value and value["uid"] not in self._uids:
+                texts["uid"] = "unknown"
             if {"kind", "name", "uid"} <= texts.keys():
                 texts["name"] = self._paths.get(f"{value['kind']}/{value['name']}", f"/{texts['name']}").partition("/")[2]
             return texts

@@ -86,7 +86,7 @@ def _pod(value: Object) -> Object:
     ]
     tolerations = [each for each in spec.get("tolerations") or () if each.get("tolerationSeconds") != DEFAULT_TOLERATION_S]
     return {
-        "spec": {name: spec.get(name) for name in ("nodeName", "hostname", "subdomain", "affinity")}
+        "spec": {name: spec.get(name) for name in ("nodeName", "hostname", "subdomain", "affinity", "activeDeadlineSeconds")}
         | {
             "images": _images(spec),
             "claims": volumes,
@@ -103,7 +103,7 @@ def _pod(value: Object) -> Object:
 
 def _service(value: Object) -> Object:
     spec = _without(value["spec"], SERVICE)
-    if spec.get("clusterIP"):
+    if spec.get("clusterIP") not in (None, "", "None"):
         spec["clusterIP"] = "set"
     spec["ports"] = [each | ({"nodePort": "set"} if each.get("nodePort") else {}) for each in spec.get("ports") or ()]
     return _with_conditions(value | {"spec": spec})
@@ -135,6 +135,10 @@ def _volume(value: Object) -> Object:
     return {"spec": spec, "status": _without(value["status"], ("lastPhaseTransitionTime",))}
 
 
+def _storage_class(value: Object) -> Object:
+    return {"metadata": None} | {name: value.get(name) for name in ("provisioner", "reclaimPolicy", "volumeBindingMode")}
+
+
 def _keys(value: Object) -> Object:
     return {"data": sorted([*(value.get("data") or {}), *(value.get("binaryData") or {})]), "type": value.get("type")}
 
@@ -155,4 +159,5 @@ _FORMS: dict[str, Callable[[Object], Object]] = {
     "Service": _service,
     "ServiceAccount": lambda value: {"secrets": [each["name"] for each in value.get("secrets") or ()]},
     "StatefulSet": _workload,
+    "StorageClass": _storage_class,
 }

@@ -26,6 +26,7 @@ from kubeproof.impl.client.requests import NODES, PODS, Resource, create, get
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import Cloud
 
+ACTIONS = ("create", "patch", "delete", "evict", "pod", "node", "wait", "cloud")
 CONTENT_TYPES = {"json": "application/json-patch+json", "strategic": "application/strategic-merge-patch+json"}
 MERGE = "application/merge-patch+json"
 UID = re.compile(r"\{uid (\w+)/([^}]+)\}")
@@ -42,9 +43,9 @@ class User:
 
     def perform(self, action: Object) -> Response | None:
         """Do one thing. Returns the answer if it was a request."""
-        perform = getattr(self, f"_{action.get('do')}", None)
-        if perform is None:
+        if action.get("do") not in ACTIONS:
             raise CannotBeJudged(f"do: expected create, patch, delete, evict, pod, node, wait or cloud, got {action.get('do')}")
+        perform = getattr(self, f"_{action['do']}")
         answer: Response | None = perform(**{name: each for name, each in action.items() if name != "do"})
         return answer
 
@@ -97,8 +98,7 @@ class User:
             machine.containers[pod["metadata"]["uid"]] = containers
             address = machine.next_address()
         shown = reported(pod, containers, address, self._cluster.now)
-        conditions = [Condition(each["type"], each["status"], each.get("reason", "")) for each in report.get("conditions", ())]
-        shown = with_conditions(shown, conditions, timestamp(self._cluster.now))
+        shown = with_conditions(shown, _conditions(report.get("conditions", ())), timestamp(self._cluster.now))
         self._send("PUT", f"{path}/status", shown)
 
     def _node(self, name: str, kubelet: str = "", *, registers: bool = False, **given: Any) -> None:
@@ -135,8 +135,10 @@ class User:
     # ---- requests with names of the recording
 
     def _path(self, kind: str, name: str) -> str:
+        """The address of an object. The name may begin with a namespace: other/web."""
         found = _kind(kind)
-        namespace = self._namespace if found.namespaced else ""
+        namespace, _, name = name.rpartition("/")
+        namespace = (namespace or self._namespace) if found.namespaced else ""
         return resource_of(found).path(namespace, self._names.actual(kind, namespace, name))
 
     def _patch_at(self, path: str, patch: Any, content_type: str) -> Response:
@@ -146,10 +148,23 @@ class User:
         headers = {"content-type": content_type, "user-agent": "user"}
         return self._cluster.send(Request(method, path, headers=headers, body=json.dumps(body).encode()))
 
+    def _uid(self, kind: str, name: str) -> str:
+        response = self._cluster.send(get(self._path(kind, name)))
+        if response.code != 200:
+            raise CannotBeJudged(f"uid: expected an object that exists, got {kind}/{name}")
+        return str(response.body["metadata"]["uid"])
+
     def _filled(self, value: Any) -> Any:
         """A value with the uids and times of this cluster."""
-        text = UID.sub(lambda found: self._names.uid(found[1], found[2]), json.dumps(value))
+        text = UID.sub(lambda found: self._uid(found[1], found[2]), json.dumps(value))
         return json.loads(SECONDS_AGO.sub(lambda found: timestamp(BEGIN - int(found[1])), text))
+
+
+def _conditions(given: Any) -> list[Condition]:
+    """Conditions as the API has them, or as a map from the types of true ones to their reasons."""
+    if isinstance(given, dict):
+        return [Condition(name, "True", reason) for name, reason in given.items()]
+    return [Condition(each["type"], each["status"], each.get("reason", "")) for each in given]
 
 
 def _kind(name: Any) -> Kind:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, shown
+from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import Cluster, read
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, Place, SchedulerHeader, facts
@@ -60,22 +61,17 @@ class OtherDecision(Rejected):
         return f"{': '.join(filter(None, where))}: expected {self._expected}, seen {self._seen}"
 
 
-class DecisionChecker:
+class DecisionChecker(ComparingChecker):
     """Judges the cases in order. `events` counts those that are accepted."""
-
-    assumptions = 0
 
     def __init__(self, path: str, header: SchedulerHeader) -> None:
         filters = [plugin.name for plugin in DEFAULT_PROFILE.filter]
         if [name for name in header.filters if name != MISSING_FILTER] != filters:
             problem = f"filters: expected {', '.join(filters)}, got {', '.join(header.filters)}"
             raise InvalidInput(path, 1, problem)
-        self.events = 0
+        super().__init__(SAME_DECISIONS, "the recording has no decision")
         self._profile = DEFAULT_PROFILE._replace(weights=header.weights)
         self._cluster: Cluster | None = None
-
-    def judged(self) -> Iterable[DecisionsProperty]:
-        return (SAME_DECISIONS,)
 
     def take(self, line: int, case: Case) -> None:
         """Judge a decision. Raises OtherDecision or CannotBeJudged."""
@@ -93,4 +89,5 @@ class DecisionChecker:
         for place in sorted({*expected, *seen}, key=lambda each: (FIELDS.index(each.field), each)):
             if expected.get(place) != seen.get(place):
                 raise OtherDecision(line, case.case, place, expected.get(place, MISSING), seen.get(place, MISSING))
+        self.has_compared = True
         self.events += 1

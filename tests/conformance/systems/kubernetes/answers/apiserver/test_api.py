@@ -287,3 +287,19 @@ def edit(value: Any, random: Random) -> None:
         else:
             value[key] = random.choice(["x", "v1", "v3", "<uid 1>", "<time>", 7])
             return
+
+
+RUN = {"kubeproof": "run", "version": 1, "system": "apiserver", "options": {"seed": 1, "time": "2026-01-01T00:00:00Z"}}
+UNANSWERED = {"number": 0, "time": "2026-01-01T00:00:00Z", "method": "GET", "path": MAPS}
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [[HEAD, {"i": 0, "restart": True}, {"i": 1, "compact": 1}], [RUN, {"actor": "a", "action": "request", "args": UNANSWERED}]],
+)
+def test_a_recording_without_a_response_is_unknown(tmp_path: Path, lines: list[Line]) -> None:
+    path = tmp_path / "recording"
+    path.write_text("".join(f"{json.dumps(each)}\n" for each in lines))
+    result = check_file(str(path), None, Limits())
+    assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {}), result.message
+    assert "has no response" in result.message

@@ -177,3 +177,32 @@ def test_answers_of_another_shape_are_invalid(tmp_path: Path, answer: Answer) ->
     result = check(tmp_path / "recording", read(answer))
     assert result.verdict is Verdict.INVALID
     assert ":7: " in result.message
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"resourceVersion": "5", "resourceVersionMatch": "Latest"},
+        {"resourceVersion": "99", "resourceVersionMatch": "exact"},
+        {"labelSelector": "a in"},
+        {"fieldSelector": "a"},
+    ],
+)
+@pytest.mark.parametrize("recursive", [True, False])
+def test_an_illegal_option_is_a_case_with_an_error(tmp_path: Path, options: Answer, recursive: bool) -> None:
+    def verdict(answer: Answer, *wrong: Answer) -> Verdict:
+        return check(tmp_path / "recording", read(answer, "List", "/pods", *wrong, recursive=recursive, **options)).verdict
+
+    assert verdict({"error": "BadRequest"}, listed(6), {}) is verdict({"error": "Other"}, {"error": "Invalid"}) is Verdict.HOLDS
+    assert verdict(listed(6)) is verdict({"error": "NotFound"}) is verdict({}) is Verdict.VIOLATED
+
+
+def test_a_match_is_not_read_without_a_version(tmp_path: Path) -> None:
+    assert check(tmp_path / "recording", read(listed(6), recursive=True, resourceVersionMatch="Latest")).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("version", ["x", "-1", "99", str(2**64)])
+@pytest.mark.parametrize("op", ["Get", "Compact"])
+def test_an_illegal_version_is_rejected(tmp_path: Path, op: str, version: str) -> None:
+    step = {"step": "illegal", "request": {"op": op, "key": "/pods/a", "resourceVersion": version}, "answer": {}}
+    assert check(tmp_path / "recording", step).verdict is Verdict.VIOLATED

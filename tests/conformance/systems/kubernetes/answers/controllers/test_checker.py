@@ -139,3 +139,55 @@ def test_other_recordings_are_invalid(tmp_path: Path, lines: list[Line], message
     result = check(tmp_path, lines)
     assert result.verdict is Verdict.INVALID
     assert message in result.message
+
+
+def created(kind: str, name: str, **fields: Any) -> Line:
+    return {"do": "create", "object": {"kind": kind, **fields, "metadata": {"name": name, **fields.get("metadata", {})}}}
+
+
+def one_step(kind: str, do: list[Line], at_rest: dict[str, Line], **header: Any) -> list[Line]:
+    facts = [{"step": 1, "at_rest": f"{kind}/{name}", "object": each | {"since": 1}} for name, each in at_rest.items()]
+    return [HEAD | {"kinds": [kind], "steps": 1, **header}, {"step": 1, "do": do}, *facts]
+
+
+@pytest.mark.parametrize("do", [[], [{"do": "wait", "seconds": 1}], [created("Secret", "unlisted")]])
+def test_a_recording_without_facts_is_unknown(tmp_path: Path, do: list[Line]) -> None:
+    result = check(tmp_path, one_step("Pod", do, {}))
+    assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {})
+    assert "no step has an object at rest" in result.message
+
+
+@pytest.mark.parametrize(("address", "verdict"), [("None", Verdict.HOLDS), ("set", Verdict.VIOLATED)])
+def test_a_headless_service_has_no_address(tmp_path: Path, address: str, verdict: Verdict) -> None:
+    do = [created("Service", "web", spec={"clusterIP": "None"})]
+    lines = one_step("Service", do, {"demo/web": {"spec": {"clusterIP": address, "type": "ClusterIP"}}})
+    assert check(tmp_path, lines).verdict is verdict
+
+
+@pytest.mark.parametrize(
+    ("further", "verdict"),
+    [({}, Verdict.HOLDS), ({"restartPolicy": "Always"}, Verdict.HOLDS), ({"restartPolicy": "Never"}, Verdict.VIOLATED)],
+)
+def test_further_fields_are_compared_where_they_are_recorded(tmp_path: Path, further: Line, verdict: Verdict) -> None:
+    failed = {"do": "pod", "name": "a", "phase": "Failed", "conditions": {"DisruptionTarget": "Evicted"}}
+    do = [created("Pod", "a", spec=TEMPLATE["spec"]), {"do": "wait", "seconds": 1}, failed]
+    pod = {
+        "spec": {"nodeName": "node-1", "images": ["app:1"]} | further,
+        "status": {"phase": "Failed", "conditions": {"Ready": "False", "DisruptionTarget": "True Evicted"}},
+    }
+    lines = one_step("Pod", [{"do": "wait", "seconds": 1}, *do], {"demo/a": pod})
+    assert check(tmp_path, lines).verdict is verdict
+
+
+def test_uids_of_other_namespaces_and_of_no_object(tmp_path: Path) -> None:
+    owners = [
+        {"apiVersion": "example.com/v1", "kind": "Thing", "name": "a", "uid": uid} for uid in ("{uid ConfigMap/other/a}", "123")
+    ]
+    do = [
+        created("ConfigMap", "a", metadata={"namespace": "other"}),
+        created("ConfigMap", "b", metadata={"ownerReferences": owners}),
+    ]
+    shown = [{"kind": "Thing", "name": "a", "uid": uid} for uid in ("ConfigMap/a", "unknown")]
+    at_rest: dict[str, Line] = {"other/a": {}, "demo/b": {"metadata": {"ownerReferences": shown}}}
+    result = check(tmp_path, one_step("ConfigMap", do, at_rest, namespaces=["demo", "other"]))
+    assert result.verdict is Verdict.HOLDS, result.message
