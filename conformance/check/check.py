@@ -21,12 +21,13 @@ from kubeproof.conformance.run.format import (
     Opened,
     Recording,
     Rejected,
+    Selective,
     WholeFormat,
 )
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.log_lines import views
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.properties import substantiated
+from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 
@@ -154,8 +155,8 @@ def _check(
         details["events"] = checker.events
         details["assumptions"] = checker.assumptions
         if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
-            held = {each.id: Verdict.HOLDS.value for each in checker.judged()}
-            details["properties"] = held if broken is None else held | {broken: Verdict.VIOLATED.value}
+            lacking = checker.not_judged() if isinstance(checker, Selective) else {}
+            details |= judged_as((each.id for each in checker.judged()), [broken] if broken else (), lacking)
     message = "; ".join(filter(None, (message, remark)))
     return substantiated(Result(subject, "check", verdict, broken, message, time.perf_counter() - begun, details))
 

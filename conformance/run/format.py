@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -36,6 +36,14 @@ class Checker(Protocol):
 
     def judged(self) -> Iterable[Named]:
         """The properties for which the recording has enough data."""
+
+
+@runtime_checkable
+class Selective(Protocol):
+    """A checker whose properties need certain events."""
+
+    def not_judged(self) -> Mapping[str, str]:
+        """The ids of the properties that are not judged, each with what the recording lacks."""
 
 
 class Recording(NamedTuple):
