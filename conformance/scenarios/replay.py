@@ -19,6 +19,7 @@ from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event, Header, RunReader
+from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
@@ -153,12 +154,22 @@ def _maker(path: str, header: Header, limits: Limits, node: str | None, own: Own
             return _explored(header, limits, node, own)
         name = options.get("simulation", header.system)
         if name in SIMULATIONS and (simulated := simulation_of(name).remake(options)) is not None:
-            return Maker(partial(simulated, limits))
+            return Maker(partial(_simulate, simulated, limits))
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
     raise InvalidInput(
         path, 1, "options: expected those of a Run that kubeproof has simulated (seed, schedule) or explored (way)"
     )
+
+
+def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits, comparison: Comparison) -> None:
+    """Simulate again. A simulation that a limit has stopped lacks the last events, which is no difference."""
+    outcome = simulated(limits, comparison)
+    if isinstance(outcome, Outcome) and outcome.verdict is Verdict.UNKNOWN:
+        try:
+            comparison.end()
+        except Different:
+            raise LimitReached(outcome.message) from None
 
 
 def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Maker:

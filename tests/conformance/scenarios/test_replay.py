@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.own_model import imported
@@ -369,6 +369,25 @@ def test_a_limit_is_unknown(tmp_path: Path) -> None:
     simulate("raft", nodes=5, seed=2, events=20_000, faults=ENVIRONMENT_FAULTS, out=out)
     result = replay(out, Limits(time_limit_s=0.1))
     assert (result.verdict, "time limit" in result.message) == (Verdict.UNKNOWN, True)
+
+
+class Impatient(Limits):
+    """Is reached once, at the twentieth look."""
+
+    looks = 0
+
+    def check(self) -> None:
+        self.looks += 1
+        if self.looks == 20:
+            raise LimitReached("memory limit reached")
+
+
+def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None:
+    out = str(tmp_path / "run.ndjson")
+    simulate("raft", events=6000, out=out)
+    result = replay(out, Impatient())
+    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "memory limit reached")
+    assert 0 < int(str(result.details["events"])) < 6000
 
 
 def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
