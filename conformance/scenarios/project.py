@@ -5,7 +5,7 @@ from __future__ import annotations
 import tomllib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Annotated, NamedTuple
 
 import msgspec
 
@@ -21,7 +21,7 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
     """An implementation of Raft, and the scenarios in which it is explored."""
 
     command: str
-    scenarios: list[str]
+    scenarios: Annotated[list[str], msgspec.Meta(min_length=1)]
 
 
 class Project(msgspec.Struct, forbid_unknown_fields=True):
@@ -58,7 +58,8 @@ def read_project(folder: Path) -> Project | None:
         raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
     except RecursionError:
         raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None
-    table = found.get("tool", {}).get("kubeproof")
+    tools = found.get("tool")
+    table = tools.get("kubeproof") if isinstance(tools, dict) else None
     try:
         return None if table is None else msgspec.convert(table, Project)
     except msgspec.ValidationError as error:
@@ -79,5 +80,14 @@ def subjects(project: Project, folder: Path) -> Iterator[Subject]:
 
 def _files(patterns: Iterable[str], folder: Path) -> Iterator[str]:
     for pattern in patterns:
-        found = sorted(str(path.relative_to(folder)) for path in folder.glob(pattern)) if any(c in pattern for c in "*?[") else []
-        yield from found or [pattern]
+        yield from (_matches(pattern, folder) if any(c in pattern for c in "*?[") else []) or [pattern]
+
+
+def _matches(pattern: str, folder: Path) -> list[str]:
+    root = Path(pattern).anchor
+    try:
+        if root:
+            return sorted(map(str, Path(root).glob(pattern.lstrip(root))))
+        return sorted(str(path.relative_to(folder)) for path in folder.glob(pattern))
+    except ValueError as error:
+        raise InvalidInput(FILE, None, f"{TABLE}: {pattern}: {error}") from None

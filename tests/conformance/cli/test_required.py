@@ -107,7 +107,18 @@ def test_verify_applies_requirements_to_resumed_results(tmp_path: Path, lacking:
     assert (code, second["verdict"], second["seconds"]) == (2, "unknown", first["seconds"])
 
 
-@pytest.mark.parametrize("table", ["", 'require = ["a"]', 'check = ["*.log"]', 'nodes = [{command = "a", scenarios = []}]'])
+@pytest.mark.parametrize(
+    "table",
+    [
+        "",
+        'require = ["a"]',
+        'check = ["*.log"]',
+        'check = ["/missing/*.log"]',
+        'check = ["**.log"]',
+        f'check = ["{TRACE}"]\nnodes = [{{command = "a", scenarios = []}}]',
+    ],
+    ids=range(6),
+)
 def test_verify_of_nothing_is_invalid(tmp_path: Path, table: str) -> None:
     (tmp_path / "pyproject.toml").write_text(f"[tool.kubeproof]\n{table}\n")
     assert results("verify", folder=tmp_path)[0] == 3
