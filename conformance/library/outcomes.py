@@ -120,6 +120,7 @@ class Placed(Outcome, frozen=True, kw_only=True):
     refused: dict[str, Refusal] = {}
     scores: dict[str, dict[str, int]] = {}
     preemption: dict[str, Any] | None = None
+    ignored: dict[str, int] = {}
 
 
 Kind = TypeVar("Kind", bound=Outcome)
