@@ -20,7 +20,7 @@ from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
 
 if TYPE_CHECKING:
     from kubeproof.conformance.scenarios.project import Subject
@@ -75,7 +75,8 @@ def verify(quick: bool, shipped: bool, out: Path | None, cluster: Cluster | None
         return report.work(_distributed(found, limits, cluster), limits)
     unfinished = UnfinishedResults("verify")
     code = report.work((_resumed(_job(subject), subject, unfinished) for subject in found), limits)
-    unfinished.end()
+    if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
+        unfinished.end()
     return code
 
 

@@ -98,13 +98,13 @@ def test_a_violation_stays_one() -> None:
 
 
 def test_verify_applies_requirements_to_resumed_results(tmp_path: Path, lacking: str) -> None:
-    table = '[tool.kubeproof]\ncheck = ["watch.ndjson"]\n'
-    (tmp_path / "pyproject.toml").write_text(f'{table}explore = ["raft-crash"]\n')
-    code, (first, _) = results("verify", "--time-limit", "1", folder=tmp_path)
-    assert (code, first["verdict"]) == (2, "holds")
-    (tmp_path / "pyproject.toml").write_text(f'{table}require = ["{lacking}"]\n')
-    code, (second,) = results("verify", folder=tmp_path)
-    assert (code, second["verdict"], second["seconds"]) == (2, "unknown", first["seconds"])
+    (tmp_path / "pyproject.toml").write_text(f'[tool.kubeproof]\ncheck = ["watch.ndjson"]\nrequire = ["{lacking}"]\n')
+    first, again = (results("verify", folder=tmp_path) for _ in range(2))
+    assert (first[0], first[1][0]["verdict"]) == (2, "unknown")
+    assert any((tmp_path / "cache/kubeproof/unfinished").iterdir())
+    assert again == first
+    (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\ncheck = ["watch.ndjson"]\n')
+    assert results("verify", folder=tmp_path)[0] == 0
 
 
 @pytest.mark.parametrize(
