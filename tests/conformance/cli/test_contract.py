@@ -323,8 +323,8 @@ def test_names_and_files_are_completed(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_extras_have_the_packages_of_pyproject() -> None:
     found = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
-    assert {extra: [each.partition(">")[0] for each in packages] for extra, packages in found.items()} == {
-        extra: [*packages] for extra, packages in EXTRAS.items()
+    assert {extra: {re.split("[<>]", each)[0] for each in packages} for extra, packages in found.items()} == {
+        extra: {*packages} for extra, packages in EXTRAS.items()
     }
 
 
