@@ -20,7 +20,7 @@ NUMBER = r"[0-9]{1,19}(?:\.[0-9]{0,19})?|\.[0-9]{1,19}"
 PART = rf"({NUMBER})({'|'.join(UNITS)})"
 
 
-class Duration(click.ParamType):
+class Duration(click.ParamType):  # type: ignore[type-arg] # generic only since click 8.4
     """A positive duration, which is converted to seconds. A number without a unit counts seconds."""
 
     name = "duration"
