@@ -6,20 +6,26 @@ import shutil
 import time
 from pathlib import Path
 
+import numpy as np
+
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.run.unfinished import program_digest
 from kubeproof.conformance.run.verdict import InvalidInput
 
 EVERY_S = 30.0
 NAME = "exploration"
+VERSION = "version"
+"""The array with a digest of the program. It is read first, as the values of another version may not be readable."""
 
 
 class Checkpoint:
-    """The checkpoint of one search in `folder`. `key` identifies the scenario and the version of the program."""
+    """The checkpoint of one search in `folder`. `key` identifies the scenario and its code."""
 
     def __init__(self, folder: Path, key: str, every_s: float = EVERY_S) -> None:
         self._path = folder / NAME
         self._key = key
+        self._version = program_digest(("impl", "conformance"))
         self._every_s = every_s
         self._last = time.monotonic()
 
@@ -28,6 +34,7 @@ class Checkpoint:
         saving.recover(self._path)
         if not self._path.exists():
             return False
+        self._require_version()
         saved = saving.read(self._path)
         if saved.values.get("key") != self._key:
             raise InvalidInput(
@@ -39,10 +46,22 @@ class Checkpoint:
             raise InvalidInput(str(self._path), None, f"expected a whole state, but {error!r}; delete it") from error
         return True
 
+    def _require_version(self) -> None:
+        try:
+            is_ours = np.load(self._path / f"{VERSION}.npy", allow_pickle=False).tolist() == [self._version]
+        except FileNotFoundError:  # earlier versions have written none
+            is_ours = False
+        except (OSError, ValueError, EOFError) as error:
+            raise InvalidInput(str(self._path), None, f"expected a whole state, but {error!r}; delete it") from error
+        if not is_ours:
+            problem = "expected a checkpoint of this version of kubeproof, got one of another version, whose states may differ"
+            raise InvalidInput(str(self._path), None, f"{problem}; delete it, or resume it with that version")
+
     def level_is_done(self, exploration: Exploration) -> None:
         """Save the state if `every_s` seconds have passed since the last time."""
         if time.monotonic() - self._last >= self._every_s:
             arrays, values = exploration.export()
+            arrays = {**arrays, VERSION: np.array([self._version])}
             saving.write(self._path, saving.Saved(arrays, {**values, "key": self._key}))
             self._last = time.monotonic()
 

@@ -108,7 +108,18 @@ def test_the_state_of_another_search_is_refused(tmp_path: Path) -> None:
         explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
 
 
-@pytest.mark.parametrize("name", ["values", "rows.npy", "words.npy", "stepskeys.npy"])
+@pytest.mark.parametrize("version", [None, "another"])
+def test_the_state_of_another_version_is_refused_before_it_is_read(tmp_path: Path, version: str | None) -> None:
+    folder = tmp_path / "exploration"
+    folder.mkdir()
+    (folder / "values").write_bytes(pickle.dumps(("in", "another", "format")))
+    if version:
+        np.save(folder / "version.npy", np.array([version]))
+    with pytest.raises(InvalidInput, match="expected a checkpoint of this version of kubeproof, got one of another version"):
+        explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
+
+
+@pytest.mark.parametrize("name", ["version.npy", "values", "rows.npy", "words.npy", "stepskeys.npy"])
 @pytest.mark.parametrize("harm", ["empty", "short", "other", "gone"])
 def test_a_damaged_state_is_refused(tmp_path: Path, name: str, harm: str) -> None:
     stopped(tmp_path)
