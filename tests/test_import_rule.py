@@ -188,7 +188,7 @@ def test_wrong_ways_are_found(module: str, source: str, broken: list[str]) -> No
 
 # ---- the modules of a package
 
-WITHOUT_CIRCLES = ("conformance/explore",)
+WITHOUT_CIRCLES = ("conformance/explore", "impl/apiserver")
 
 
 def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
