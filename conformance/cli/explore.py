@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ import click
 
 from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.options import cluster_option, engine_options, set_option, threads_option
+from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option, set_option, threads_option
 from kubeproof.conformance.cli.output import Report, print_table
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -42,6 +43,7 @@ def _names() -> list[str]:
 @click.option("--refines", multiple=True, metavar="SPEC", help=f"Check each local step against {', '.join(MAPS)}. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a model of your own. Repeatable.")
+@keep_steps_option
 @click.option(
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
@@ -59,6 +61,7 @@ def explore(
     refines: tuple[str, ...],
     node: str | None,
     models: tuple[str, ...],
+    keep_steps: bool,
     walks: int | None,
     seed: int,
     cluster: Cluster | None,
@@ -118,6 +121,7 @@ def explore(
     def judge(name: str, limits: Limits) -> Result:
         with progress_line() as show:
             how = How(threads_, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
+            how = replace(how, keeps_own_steps=keep_steps)
             if name not in models:
                 return explore_named(name, settings, limits, how)
             with imported(name) as own:

@@ -122,6 +122,9 @@ cluster_option = click.option(
 set_option = click.option(
     "--set", "settings", multiple=True, metavar="KEY=VALUE", help="Change a size, bound or option. Repeatable."
 )
+keep_steps_option = click.option(
+    "--keep-steps", is_flag=True, help="Cache the steps of custom models until a Python file in their folder changes."
+)
 threads_option = click.option(
     "--threads", type=click.IntRange(min=1), metavar="N", help="Search with N threads. Default: one for each processor."
 )

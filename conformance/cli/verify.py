@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.replay import replayed
 from kubeproof.conformance.report.exploration import exploration_lines
@@ -33,9 +33,10 @@ if TYPE_CHECKING:
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep the Runs that show violations in DIR."
 )
+@keep_steps_option
 @cluster_option
 @engine_options
-def verify(quick: bool, shipped: bool, out: Path | None, cluster: Cluster | None, report: Report) -> int:
+def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, cluster: Cluster | None, report: Report) -> int:
     """Check everything.
 
     In a folder whose pyproject.toml has a table [tool.kubeproof], this is what the table names: recordings, scenarios, models and
@@ -72,9 +73,9 @@ def verify(quick: bool, shipped: bool, out: Path | None, cluster: Cluster | None
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     report = replace(report, required=(*project.require, *report.required), is_single=len(found) == 1)
     if cluster is not None:
-        return report.work(_distributed(found, limits, cluster), limits)
+        return report.work(_distributed(found, limits, cluster, keep_steps), limits)
     unfinished = UnfinishedResults("verify")
-    code = report.work((_resumed(_job(subject), subject, unfinished) for subject in found), limits)
+    code = report.work((_resumed(_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found), limits)
     if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
     return code
@@ -90,7 +91,7 @@ def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
     return job._replace(judge=lambda path, limits: unfinished.judged(name, lambda: job.judge(path, limits)))
 
 
-def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], cluster: Cluster) -> Iterator[Job]:
+def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], cluster: Cluster, keep_steps: bool) -> Iterator[Job]:
     """Jobs whose results come from a cluster."""
     from kubeproof.conformance.scenarios.ahead import Ahead
 
@@ -98,7 +99,7 @@ def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], clus
 
     def judge(number: str, its_limits: Limits) -> Result:
         subject = by_number[number]
-        return _job(subject, threads=1).judge(subject.name, its_limits)
+        return _job(subject, threads=1, keep_steps=keep_steps).judge(subject.name, its_limits)
 
     judged = Ahead("verify", judge, [*by_number], limits, cluster)
 
@@ -119,13 +120,13 @@ def _verify_shipped(seeds: int, limits: Callable[[], Limits], cluster: Cluster |
     return report.end(results)
 
 
-def _job(subject: Subject, threads: int | None = None) -> Job:
+def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = False) -> Job:
     """Judge a subject as the command of its kind does."""
     from kubeproof.conformance.check import check_file
     from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
     from kubeproof.conformance.scenarios.own_model import imported
 
-    how = How(threads or available_processors(), keeps_steps=True, node=subject.node)
+    how = How(threads or available_processors(), keeps_steps=True, node=subject.node, keeps_own_steps=keep_steps)
 
     def explore_model(name: str, limits: Limits) -> Result:
         with imported(name) as own:

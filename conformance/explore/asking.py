@@ -237,6 +237,6 @@ def _answer_with(answer: Answer, each: Callable[[Any], Any]) -> Answer:
     def of(step: Step | None) -> Step | None:
         if not isinstance(step, Step):
             return step
-        return Step(each(step.state), tuple([each(message) for message in step.sends]), step.labels, step.cuts)
+        return Step(each(step.state), tuple([each(message) for message in step.sends]), step.labels, step.cuts, step.beyond)
 
     return Answer(of(answer.taken), tuple([(event, of(step)) for event, step in answer.own]), tuple(map(of, answer.parts)))

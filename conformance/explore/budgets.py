@@ -8,8 +8,8 @@ import numpy as np
 
 from kubeproof.conformance.explore import compiled
 from kubeproof.conformance.explore.compiled.tables import Ints, Words
-from kubeproof.conformance.explore.plain import Budgets, less
-from kubeproof.conformance.explore.system import Costs, budgets_of
+from kubeproof.conformance.explore.plain import Budgets, less, unknown_bound, unknown_budget
+from kubeproof.conformance.explore.system import LINK, MESSAGES, Costs, budgets_of
 
 NO_COST = 0
 
@@ -17,15 +17,17 @@ NO_COST = 0
 class BudgetTable:
     """All combinations of remaining budgets: `left[budget]`, with the initial one at `FIRST`.
 
-    `after_cost[budget, cost]` is the combination after the cost is paid, -1 if a budget is used up. Cost 0 is free, then come
-    the budgets in their order, and then the `combined` costs of events that take from several. `words` represent the
-    combinations in fingerprints.
+    `after_cost[budget, cost]` is the combination after the cost is paid or, negated, the cost of a budget that is used up. Cost 0
+    is free. Then come the `bounds`, which can never be paid, the budgets in their order, and the `combined` costs of events that
+    take from several. `names` are those of the bounds and budgets. `words` represent the combinations in fingerprints.
     """
 
     FIRST = 0
 
-    def __init__(self, budgets: Mapping[str, int | None]) -> None:
-        self._names = tuple(budgets)
+    def __init__(self, budgets: Mapping[str, int | None], bounds: Iterable[str] = ()) -> None:
+        self.bounds = (MESSAGES, LINK, *bounds)
+        self.names = (*self.bounds, *budgets)
+        self._budgets = {name: cost for cost, name in enumerate(budgets, len(self.bounds) + 1)}
         self.combined: list[tuple[str, ...]] = []
         self.left: list[Budgets] = [tuple(budgets.values())]
         self._ids = {self.left[0]: self.FIRST}
@@ -34,8 +36,8 @@ class BudgetTable:
         self.words: Words = np.array([compiled.hashing.budget_word(np.int64(number)) for number in numbers], np.uint64)
 
     def _after(self, budget: Budgets) -> list[int]:
-        rests = [less(budget, place) for place in range(len(budget))]
-        return [self._ids[budget], *(-1 if rest is None else self._id(rest) for rest in rests)]
+        rests = [*[None for _ in self.bounds], *[less(budget, place) for place in range(len(budget))]]
+        return [self._ids[budget], *(-cost if rest is None else self._id(rest) for cost, rest in enumerate(rests, 1))]
 
     def _id(self, budget: Budgets) -> int:
         if budget not in self._ids:
@@ -45,21 +47,27 @@ class BudgetTable:
 
     def cost_of(self, name: str) -> int:
         """The column of a budget; -1 if the model has none of that name."""
-        return self._names.index(name) + 1 if name in self._names else -1
+        return self._budgets.get(name, -1)
+
+    def bound_cost(self, event: str, bound: str) -> int:
+        """The column of a step that is beyond a bound. Raises ValueError if there is no such bound."""
+        if bound not in self.bounds:
+            raise unknown_bound(event, bound)
+        return self.bounds.index(bound) + 1
 
     def event_cost(self, event: str, costs: Costs) -> int:
         """The column of an event's cost. Raises ValueError if there is no such budget."""
         names = budgets_of(costs)
         for name in names:
-            if name not in self._names:
-                raise ValueError(f"event {event} costs {name!r}, and the model has no budget of that name")
+            if name not in self._budgets:
+                raise unknown_budget(event, name)
         if len(names) > 1:
             return self._combined_cost(names)
         return self.cost_of(names[0]) if names else NO_COST
 
     def costs_with(self, names: Iterable[str]) -> list[int]:
         """The columns of all costs that take from one of these budgets."""
-        first = len(self._names) + 1
+        first = len(self.names) + 1
         combined = [first + number for number, each in enumerate(self.combined) if not {*names}.isdisjoint(each)]
         return [self.cost_of(name) for name in names] + combined
 
@@ -73,6 +81,6 @@ class BudgetTable:
             self.combined.append(names)
             left = np.arange(len(self.left), dtype=np.int32)
             for name in names:
-                left = np.where(left < 0, -1, self.after_cost[left, self.cost_of(name)])
+                left = np.where(left < 0, left, self.after_cost[np.maximum(left, 0), self.cost_of(name)])
             self.after_cost = np.column_stack([self.after_cost, left]).astype(np.int32)
-        return len(self._names) + 1 + self.combined.index(names)
+        return len(self.names) + 1 + self.combined.index(names)

@@ -36,8 +36,8 @@ PIECES_EACH, PIECE_MIN = 8, 1 << 11
 class Statistics:
     """Counts of a search: states, successors and levels.
 
-    `generated` counts successors within the bounds, `outside` those with too many messages in flight, `ends` states without any
-    successor.
+    `generated` counts successors within the bounds, `outside` those beyond, `ends` states without any successor. `dropped` has
+    the bounds and budgets that have dropped steps, with the number of these.
     """
 
     distinct: int = 0
@@ -46,6 +46,7 @@ class Statistics:
     ends: int = 0
     depth: int = 0
     levels: list[int] = field(default_factory=list)
+    dropped: dict[str, int] = field(default_factory=dict)
 
 
 class Exploration:
@@ -53,7 +54,8 @@ class Exploration:
 
     `numbered`: a single worker keeps all rows in the order in which they were found, with the parent of each (`stored`) and
     every edge (`edges`). Models with `recoverable` or `eventually` need this. `exact`: whole rows are compared, so that states
-    with the same fingerprint are distinguished; otherwise they count as one state.
+    with the same fingerprint are distinguished; otherwise they count as one state. When all properties of recovery and
+    liveness hold, `applies` has whether the `when` of each is true in any state.
     """
 
     def __init__(
@@ -73,6 +75,7 @@ class Exploration:
         self.steps = LocalSteps(model)
         self.statistics = Statistics()
         self.stored: Store | None = None
+        self.applies: dict[str, bool] = {}
         self._limits = limits
         self._progress = progress
         self._components = len(model.component_names)
@@ -129,6 +132,14 @@ class Exploration:
         totals: Numbers = np.sum([worker.totals for worker in self._workers], axis=0)
         return totals
 
+    def _note_totals(self, totals: Numbers) -> None:
+        found = self.statistics
+        found.generated, found.outside, found.ends, *counts = totals.tolist()
+        found.dropped = {}
+        for name, count in zip(self.steps.budgets.names, counts, strict=True):
+            if count:
+                found.dropped[name] = found.dropped.get(name, 0) + count
+
     def collision_probability(self) -> float:
         """An upper bound for the probability that two states share a fingerprint; 0 if whole rows are compared."""
         return 0.0 if self._world.exact else self.statistics.distinct**2 / 2**65
@@ -136,7 +147,7 @@ class Exploration:
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         self.search()
-        liveness.judge(self, self._limits)
+        self.applies = liveness.judge(self, self._limits)
 
     def search(self) -> None:
         """Visit every state, and check `always`, `sometimes` and `may_end`, but neither `recoverable` nor `eventually`.
@@ -233,7 +244,7 @@ class Exploration:
                 raise self.steps.endless(report.endless)
             self.statistics.distinct += report.found
             self.statistics.levels[-1] += report.found
-        self.statistics.generated, self.statistics.outside, self.statistics.ends = self._totals().tolist()
+        self._note_totals(self._totals())
         waiting.extendleft(task for report in reversed(reports) for task in reversed(report.left))
         missing = [pair for report in reports for pair in report.missing]
         if missing:

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from functools import partial
 from itertools import combinations
 from threading import Lock
 from typing import NamedTuple
@@ -16,12 +15,10 @@ from kubeproof.conformance.explore import compiled
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Asked, Ints, Words
 from kubeproof.conformance.explore.growing import Keys
 from kubeproof.conformance.explore.numbering import Numbering
+from kubeproof.conformance.explore.predicates import has_result, size_of
 from kubeproof.conformance.explore.system import Eventually, Model, Property, Recoverable
 
 AT_ONCE = 1 << 14
-
-States = list[list[Hashable]]
-"""Combinations of local states: one list for each place in them."""
 
 DEADLOCK = Property("deadlock", "Where nothing can happen any more, the system has come to its end.", lambda: False)
 
@@ -123,9 +120,9 @@ class Judge(Combinations):
         self.sizes: list[int] = []
         self._ids = ids
         self._properties = _by_size(model.always, self._components)
-        observable = [replace(each, holds=partial(_not, each.holds)) for each in model.observable]
-        self._witnesses = _by_size((*model.sometimes, *observable), self._components)
-        self._may_end = model.may_end
+        self._witnesses = _by_size((*model.sometimes, *model.observable), self._components)
+        self._observable = {each.id for each in model.observable}
+        self._deadlock = None if model.may_end is None else replace(DEADLOCK, holds=model.may_end, components=None)
         self._choose()
 
     def restore(self, witnessed: Mapping[str, int]) -> None:
@@ -136,26 +133,29 @@ class Judge(Combinations):
     def note(self, question: Question) -> None:
         """Check combinations of local states."""
         known = self._ids.states
-        states = [[known[local] for local in column] for column in question.locals.T.tolist()]
+        states = [*zip(*[[known[local] for local in column] for column in question.locals.T.tolist()], strict=True)]
         if question.are_ends:
-            assert self._may_end is not None
-            self._check(DEADLOCK, self._may_end, states, question)
+            assert self._deadlock is not None
+            self._check(DEADLOCK, has_result(self._deadlock, False, states), question)
             return
-        size = len(states)
+        size = question.locals.shape[1]
         for each in self._properties[size]:
-            self._check(each, each.holds, states, question)
-        seen = {each.id: question.depth for each in self._witnesses[size] if any(map(each.holds, *states))}
+            self._check(each, has_result(each, False, states), question)
+        seen = {
+            each.id: question.depth
+            for each in self._witnesses[size]
+            if any(has_result(each, each.id not in self._observable, states))
+        }
         if seen:
             with self._lock:
                 self.witnessed = seen | self.witnessed
                 self._choose()
 
-    def _check(self, each: Property, holds: Callable[..., bool], states: States, question: Question) -> None:
+    def _check(self, each: Property, is_violated: list[bool], question: Question) -> None:
         """Keep the first of several violations: the one with the least depth, then with the lowest state number."""
-        if all(map(holds, *states)):
+        if not any(is_violated):
             return
-        violating = [number for number, *one in zip(question.numbers.tolist(), *states, strict=True) if not holds(*one)]
-        first = question.depth, min(violating)
+        first = question.depth, int(question.numbers[is_violated].min())
         with self._lock:
             if self.broken is None or first < (self.broken.depth, self.broken.state):
                 self.broken = Broken(each, *first)
@@ -167,15 +167,11 @@ class Judge(Combinations):
         self.ask_about(self.sizes)
 
 
-def _not(holds: Callable[..., bool], *states: object) -> bool:
-    return not holds(*states)
-
-
 def _by_size(properties: Iterable[Property], components: int) -> dict[int, list[Property]]:
     """Properties by the number of local states that they are called with."""
     by_size: dict[int, list[Property]] = defaultdict(list)
     for each in properties:
-        by_size[components if each.components is None else each.components].append(each)
+        by_size[size_of(each, components)].append(each)
     return by_size
 
 

@@ -15,6 +15,7 @@ from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 from kubeproof.conformance.explore.fairness import Marks, classes_of, duties, fair_component, is_fair, round_trip
 from kubeproof.conformance.explore.graph import Graph, Way, way_along, way_to
 from kubeproof.conformance.explore.judge import Broken
+from kubeproof.conformance.explore.predicates import results
 from kubeproof.conformance.explore.system import Eventually, Recoverable
 from kubeproof.conformance.run.limits import Limits
 
@@ -37,8 +38,11 @@ class NotReached(Broken):
         self.lasso = lasso
 
 
-def judge(exploration: Graph, limits: Limits) -> None:
-    """Check `recoverable` and `eventually` once all states are known. Raises NotReached or LimitReached."""
+def judge(exploration: Graph, limits: Limits) -> dict[str, bool]:
+    """Check `recoverable` and `eventually` once all states are known. Raises NotReached or LimitReached.
+
+    Returns whether each applies, which it does if its `when` is true in some state.
+    """
     for possible in exploration.model.recoverable:
         limits.check()
         if (way := unrecoverable(exploration, possible)) is not None:
@@ -47,6 +51,11 @@ def judge(exploration: Graph, limits: Limits) -> None:
         limits.check()
         if (lasso := never(exploration, certain)) is not None:
             raise NotReached(certain, lasso)
+    applies: dict[str, bool] = {}
+    for each in (*exploration.model.recoverable, *exploration.model.eventually):
+        states = ([exploration.steps.ids.states[local] for local in row] for row in _rows(exploration))
+        applies[each.id] = applies.get(each.id, True) and any(results(each.id, each.when, [one])[0] for one in states)
+    return applies
 
 
 def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
@@ -54,9 +63,9 @@ def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
     source, target, via = exploration.edges
     steps = exploration.steps
     allowed = ~np.isin(steps.costs(via), steps.budgets.costs_with(wanted.without))
-    goal = marks(exploration, wanted.goal)
+    goal = marks(exploration, wanted.goal, wanted.id)
     first, targets = compiled.graph.by_source(target[allowed], source[allowed], len(goal))
-    stuck = marks(exploration, wanted.when) & ~compiled.graph.reachable(first, targets, goal)
+    stuck = marks(exploration, wanted.when, wanted.id) & ~compiled.graph.reachable(first, targets, goal)
     return way_to(exploration, int(np.argmax(stuck))) if stuck.any() else None
 
 
@@ -65,11 +74,11 @@ def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
     if exploration.model.symmetry is not None:
         raise ValueError("fair runs are looked for among all states, not only among one of each orbit")
     source, target, via = exploration.edges
-    elsewhere = ~marks(exploration, wanted.goal)
+    elsewhere = ~marks(exploration, wanted.goal, wanted.id)
     first, targets = compiled.graph.by_source(source, target, len(elsewhere))
     between = elsewhere[source] & elsewhere[target]
     inner_first, inner_targets = compiled.graph.by_source(source[between], target[between], len(elsewhere))
-    inside = compiled.graph.reachable(inner_first, inner_targets, elsewhere & marks(exploration, wanted.when))
+    inside = compiled.graph.reachable(inner_first, inner_targets, elsewhere & marks(exploration, wanted.when, wanted.id))
     for state in exploration.ended:
         if inside[state]:
             return Lasso(_way_within(exploration, first, targets, wanted, inside, state), [])
@@ -86,21 +95,26 @@ def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
     return lasso
 
 
-def marks(exploration: Graph, holds: Callable[..., bool]) -> Marks:
-    """For each numbered state, whether `holds` is true of its local states."""
-    assert exploration.stored is not None
-    locals_ = np.ascontiguousarray(exploration.stored.rows[:, : len(exploration.model.component_names)])
+def marks(exploration: Graph, holds: Callable[..., bool], id_: str = "") -> Marks:
+    """For each numbered state, whether `holds`, a function of the property `id_`, is true of its local states."""
+    locals_ = np.ascontiguousarray(_rows(exploration))
     as_one = locals_.view(np.dtype((np.void, locals_.itemsize * locals_.shape[1]))).ravel()
     _, at, which = np.unique(as_one, return_index=True, return_inverse=True)
     known = exploration.steps.ids.states
-    answers = np.array([holds(*[known[local] for local in row]) for row in locals_[at].tolist()], np.bool_)
+    answers = np.array(results(id_, holds, ([known[local] for local in row] for row in locals_[at].tolist())), np.bool_)
     marked: Marks = answers[which]
     return marked
 
 
+def _rows(exploration: Graph) -> Ints:
+    """The ids of the local states of each numbered state."""
+    assert exploration.stored is not None
+    return exploration.stored.rows[:, : len(exploration.model.component_names)]
+
+
 def _way_within(exploration: Graph, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int) -> Way:
     """A path to `state` that includes a state in which `when` holds, and does not reach the goal from there on."""
-    begin = np.flatnonzero(marks(exploration, wanted.when) & inside)
+    begin = np.flatnonzero(marks(exploration, wanted.when, wanted.id) & inside)
     goal = np.zeros_like(inside)
     goal[state] = True
     for at in begin.tolist():

@@ -18,9 +18,11 @@ from kubeproof.conformance.explore.compiled.tables import (
     COST,
     CUTS_MAX,
     EVENTS_MAX,
+    FIRST_SENT,
     MISSING,
     NOT_ENABLED,
     SENDS_MAX,
+    SENT_COUNT,
     STEP_COLUMNS,
     VIA_DROP,
     VIA_DUPLICATE,
@@ -51,7 +53,7 @@ class LocalSteps:
         self._model = model
         self.computed = 0
         self.ids = Numbering(model)
-        self.budgets = BudgetTable(model.budgets)
+        self.budgets = BudgetTable(model.budgets, model.bounds)
         self.kinds: list[tuple[str, tuple[str, ...]]] = [("", ())]
         self._parts = Interned(part for joint in model.joint_events for part in parts(joint))
         self.parts = self._parts.values
@@ -89,8 +91,9 @@ class LocalSteps:
             joint=self._joint(),
             numbered=numbered,
             exact=exact,
-            link_max=self._model.messages_max if self._model.link_max is None else self._model.link_max,
+            link_max=int(self._model.messages_max if self._model.link_max is None else self._model.link_max),
             chain_max=self._model.chain_max,
+            bounds=len(self.budgets.bounds),
         )
 
     def _joint(self) -> Ints:
@@ -170,10 +173,13 @@ class LocalSteps:
         self.computed += 1
         if step is None:
             return NOT_ENABLED
+        if step.beyond is not None:
+            cost, step = self.budgets.bound_cost(kind, step.beyond), Step(self.ids.states[local])
         if len(step.sends) > SENDS_MAX:
             raise ValueError(f"{len(step.sends)} messages in one step: expected at most {SENDS_MAX}")
         number, component = len(self._steps), self.ids.locals[local][0]
         simple = self._model.network is not Network.FIFO and not any(message.synchronous for message in step.sends)
+        simple &= kind != RECEIVE or cost == NO_COST  # only chains of steps look at the cost of receiving
         state = local if step.state is self.ids.states[local] else self.ids.local_id(component, step.state)
         if state != local and simple and not is_called:  # others may lead to a state that exists only within a chain of steps
             self.ids.name(state)
@@ -242,7 +248,7 @@ class LocalSteps:
             for number in self._event_steps.array[begin : begin + count].tolist() if begin != MISSING else ():
                 yield from self._if_taken(taken, local, Event(self.kinds[number][0]), number)
             for number in self._part_steps.array[local, : len(self.parts)].tolist() if begin != MISSING else ():
-                if number != NOT_ENABLED:
+                if number != NOT_ENABLED and self._steps.array[number, COST] == NO_COST:
                     yield self._taken(local, Event(self.kinds[number][0]), number)
         for key, number in zip(self._pairs.keys.tolist(), self._pairs.values.tolist(), strict=True):
             if key:
@@ -283,6 +289,12 @@ class LocalSteps:
         if via >= VIA_DROP:
             return None
         return int(self._steps.array[via, COMPONENT]), self.kinds[via][0]
+
+    def most_sent(self) -> int:
+        """The greatest number of messages that one of the known steps puts in flight."""
+        sent = np.cumsum([0, *(self.ids.synchronous.array[self._sends.filled] == 0)])
+        first, count = self._steps.filled[1:, [FIRST_SENT, SENT_COUNT]].T
+        return int((sent[first + count] - sent[first]).max(initial=0))
 
     def endless(self, step: int) -> ValueError:
         """The error of an action that begins with this step, and has more steps than `chain_max`."""

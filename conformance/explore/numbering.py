@@ -35,9 +35,9 @@ class Numbering:
         self.states: list[Hashable] = []
         self._messages = Interned[tuple[Message, int]]()
         self.messages: list[UnderWay] = []
-        self._permutations = _permutations(model)
+        self._permutations = renamings(model)
         self._composed = [
-            [self._permutations.index(_compose(second, first)) for first in self._permutations] for second in self._permutations
+            [self._permutations.index(compose(second, first)) for first in self._permutations] for second in self._permutations
         ]
         self.images = len(self._permutations)
         self.destination = Growing()
@@ -127,10 +127,10 @@ class Numbering:
         self._messages = Interned((message, sender) for message, sender in self.messages)
 
 
-def _permutations(model: Model) -> list[Permutation]:
+def renamings(model: Model) -> list[Permutation]:
     """The new number of every component, for each way to permute the interchangeable blocks; the identity is first."""
     groups = () if model.symmetry is None else model.symmetry.groups
-    renamings = []
+    found = []
     for orders in product(*map(permutations, groups)):
         renamed = {
             old: new
@@ -138,9 +138,10 @@ def _permutations(model: Model) -> list[Permutation]:
             for block, place in zip(group, order, strict=True)
             for old, new in zip(block, place, strict=True)
         }
-        renamings.append(tuple(renamed.get(component, component) for component in range(len(model.component_names))))
-    return renamings
+        found.append(tuple(renamed.get(component, component) for component in range(len(model.component_names))))
+    return found
 
 
-def _compose(second: Permutation, first: Permutation) -> Permutation:
+def compose(second: Permutation, first: Permutation) -> Permutation:
+    """The permutation that has the effect of both."""
     return tuple(second[component] for component in first)

@@ -11,9 +11,12 @@ from itertools import combinations
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.interning import same_types
+from kubeproof.conformance.explore.predicates import has_result, size_of
 from kubeproof.conformance.explore.system import (
     DROP,
     DUPLICATE,
+    LINK,
+    MESSAGES,
     Action,
     Costs,
     Event,
@@ -84,6 +87,10 @@ class Move(NamedTuple):
     costs: Costs = None
 
 
+Reached = tuple[Action, GlobalState]
+"""An action, and the state that it leads to."""
+
+
 def same(one: Local, other: Local) -> bool:
     """Whether two values are equal and have the same types at every depth: True differs from 1, and Read(1) from Delete(1)."""
     return one is other or (one == other and same_types(one, other))
@@ -106,9 +113,16 @@ def successors(model: Model, state: GlobalState) -> Iterator[tuple[Action, Globa
 
 def is_inside(model: Model, state: GlobalState) -> bool:
     """Whether the number of messages in flight is within the bounds."""
+    return _exceeded(model, state) is None
+
+
+def _exceeded(model: Model, state: GlobalState) -> str | None:
+    """The bound of the network that a state exceeds."""
     if len(state.messages) > model.messages_max:
-        return False
-    return model.link_max is None or all(count <= model.link_max for count in Counter(map(_link, state.messages)).values())
+        return MESSAGES
+    if model.link_max is not None and any(count > model.link_max for count in Counter(map(_link, state.messages)).values()):
+        return LINK
+    return None
 
 
 def all_successors(model: Model, state: GlobalState) -> Iterator[tuple[Action, GlobalState]]:
@@ -132,16 +146,25 @@ def moves(model: Model, state: GlobalState) -> Iterator[Move]:
                 yield Move(_NETWORK[name], (), under_way, name)
 
 
-def take(model: Model, state: GlobalState, move: Move) -> tuple[Action, GlobalState] | None:
-    """Apply a move. None if it is disabled."""
-    budgets = _spend(model, state.budgets, move.costs)
-    if budgets is None:
-        return None
+def take(model: Model, state: GlobalState, move: Move) -> Reached | None:
+    """Apply a move, even if too many messages are in flight then. None if it is disabled, or dropped by another bound."""
+    reached = _applied(model, state, move)
+    return None if isinstance(reached, str) else reached
+
+
+def attempt(model: Model, state: GlobalState, move: Move) -> Reached | str | None:
+    """Apply a move within the bounds. Returns the name of the bound or budget that drops it, None if it is disabled."""
+    reached = _applied(model, state, move)
+    return _exceeded(model, reached[1]) or reached if isinstance(reached, tuple) else reached
+
+
+def _applied(model: Model, state: GlobalState, move: Move) -> Reached | str | None:
+    budgets = _spend(model, state.budgets, move)
     if move.under_way is None:
         return _happens(model, state, move, budgets)
     if move.name == RECEIVE:
         return _arrives(model, state, move.under_way)
-    return _lost_or_doubled(state, move.name, move.under_way, budgets)
+    return budgets if isinstance(budgets, str) else _lost_or_doubled(state, move.name, move.under_way, budgets)
 
 
 def parts(joint: JointEvent) -> list[tuple[int, Event]]:
@@ -152,29 +175,39 @@ def parts(joint: JointEvent) -> list[tuple[int, Event]]:
 def broken(model: Model, state: GlobalState) -> Property | None:
     """The first property that does not hold in a state."""
     for each in model.always:
-        size = len(state.locals) if each.components is None else each.components
-        if not all(each.holds(*chosen) for chosen in combinations(state.locals, size)):
+        if any(has_result(each, False, [*combinations(state.locals, size_of(each, len(state.locals)))])):
             return each
     return None
 
 
-def _happens(model: Model, state: GlobalState, move: Move, budgets: Budgets) -> tuple[Action, GlobalState] | None:
+def _happens(model: Model, state: GlobalState, move: Move, budgets: Budgets | str) -> Reached | str | None:
     taken = []
     for component, event in move.events:
         step = model.system.step(component, state.locals[component], event)
         if step is None:
             return None
         taken.append(Taken(component, event, step))
-    return _reached(model, state, move.name, None, taken, budgets)
+    if bound := _beyond(model, move.name, taken):
+        return bound
+    return budgets if isinstance(budgets, str) else _reached(model, state, move.name, None, taken, budgets)
 
 
-def _arrives(model: Model, state: GlobalState, under_way: UnderWay) -> tuple[Action, GlobalState] | None:
+def _beyond(model: Model, name: str, taken: Iterable[Taken]) -> str | None:
+    """The bound that the first of these steps is beyond."""
+    bound = next((each.step.beyond for each in taken if each.step.beyond is not None), None)
+    if bound not in (None, MESSAGES, LINK, *model.bounds):
+        raise unknown_bound(name, str(bound))
+    return bound
+
+
+def _arrives(model: Model, state: GlobalState, under_way: UnderWay) -> Reached | str | None:
     message = under_way.message
     step = model.system.receive(message.to, state.locals[message.to], message)
     if step is None:
         return None
     left = state if model.network is Network.KEPT else state._replace(messages=_without(state.messages, under_way))
-    return _reached(model, left, RECEIVE, message, [Taken(message.to, message, step)], state.budgets)
+    taken = [Taken(message.to, message, step)]
+    return _beyond(model, RECEIVE, taken) or _reached(model, left, RECEIVE, message, taken, state.budgets)
 
 
 def _lost_or_doubled(state: GlobalState, name: str, under_way: UnderWay, budgets: Budgets) -> tuple[Action, GlobalState]:
@@ -200,7 +233,7 @@ def _link(under_way: UnderWay) -> tuple[int, int]:
 
 def _reached(
     model: Model, state: GlobalState, name: str, message: Message | None, taken: list[Taken], budgets: Budgets
-) -> tuple[Action, GlobalState] | None:
+) -> Reached | str | None:
     """The state after these local steps and all that follow from synchronous messages; None if one of those is not accepted."""
     locals_ = list(state.locals)
     for each in taken:
@@ -216,6 +249,8 @@ def _reached(
         step = model.system.receive(sent.to, locals_[sent.to], sent)
         if step is None:
             return None
+        if step.beyond is not None:
+            return _beyond(model, RECEIVE, [Taken(sent.to, sent, step)])
         if len(taken) >= model.chain_max:
             raise endless(model, taken[0].component, name)
         taken.append(Taken(sent.to, sent, step))
@@ -228,7 +263,17 @@ def _reached(
 def endless(model: Model, component: int, event: str) -> ValueError:
     """The error of an action that has more local steps than `chain_max`."""
     cause = f"{model.component_names[component]}, {event}: {model.chain_max} local steps in one"
-    return ValueError(f"{cause}: expected that synchronous messages come to an end")
+    return ValueError(f"{cause}: expected that synchronous messages come to an end, or a greater chain_max")
+
+
+def unknown_budget(event: str, name: str) -> ValueError:
+    """The error of an event that costs a budget which the model does not have."""
+    return ValueError(f"event {event} costs {name!r}, and the model has no budget of that name")
+
+
+def unknown_bound(event: str, name: str) -> ValueError:
+    """The error of a step beyond a bound which the model does not have."""
+    return ValueError(f"a step of {event} is beyond {name!r}, and the model has no bound of that name")
 
 
 def _cut(state: GlobalState, taken: Taken) -> GlobalState:
@@ -249,11 +294,16 @@ def _without(messages: tuple[UnderWay, ...], under_way: UnderWay) -> tuple[Under
     return messages[:at] + messages[at + 1 :]
 
 
-def _spend(model: Model, budgets: Budgets, costs: Costs) -> Budgets | None:
-    left: Budgets | None = budgets
-    for name in budgets_of(costs):
-        left = None if left is None else less(left, list(model.budgets).index(name))
-    return left
+def _spend(model: Model, budgets: Budgets, move: Move) -> Budgets | str:
+    """The budgets after a move, or the name of one that is used up."""
+    for name in budgets_of(move.costs):
+        if name not in model.budgets:
+            raise unknown_budget(move.name, name)
+        left = less(budgets, list(model.budgets).index(name))
+        if left is None:
+            return name
+        budgets = left
+    return budgets
 
 
 def less(budgets: Budgets, place: int) -> Budgets | None:

@@ -70,13 +70,15 @@ class Step(NamedTuple):
     """A component's new local state, the messages that it sends, and for coverage, the names of the branches taken.
 
     On FIFO links, its connections to the components in `cuts` break before it sends: messages in flight between it and them are
-    lost, in both directions.
+    lost, in both directions. A step that is `beyond` one of `Model.bounds` is not taken, but counted: the real system could take
+    it.
     """
 
     state: Local
     sends: tuple[Message, ...] = ()
     labels: tuple[str, ...] = ()
     cuts: tuple[int, ...] = ()
+    beyond: str | None = None
 
 
 class System(Protocol):
@@ -99,14 +101,15 @@ class System(Protocol):
 class Property:
     """A predicate on local states that always holds or, as a witness (`sometimes`), holds in some reachable state.
 
-    `holds` is called with the local states of `components`: of each single component (1), of each pair in ascending order (2),
-    or of all components (None).
+    `holds` is called with the local states of `components`: of each single component (1), of each pair in both orders (2), or of
+    all components (None). With `ascending`, pairs are given only in the order of their components, which halves the calls.
     """
 
     id: str
     sentence: str
     holds: Callable[..., bool]
     components: int | None = 1
+    ascending: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,6 +203,13 @@ class Action(NamedTuple):
         return tuple([message for each in self.taken for message in each.step.sends if not message.synchronous])
 
 
+class Default(int):
+    """A bound that the author of a model has not chosen. If it drops a step, the search is incomplete."""
+
+
+MESSAGES_MAX = Default(8)
+
+
 @dataclass(frozen=True, slots=True)
 class Model:
     """A system with its network, its bounds, and the properties to check.
@@ -213,12 +223,17 @@ class Model:
     Run, in the system's own vocabulary, so that its trace checker can judge them; without it the Run has the explorer's events.
     `observable` are situations that may occur or not: `holds` returns False where one does. The result has a shortest path to
     each, or that it cannot happen.
+
+    `bounds` has the values of the bounds that the system applies itself, by `Step.beyond`. A step that is taken instead of one
+    beyond such a bound has the bound's name as a label. The result counts the steps that each bound and budget has dropped, under
+    the name of the setting that raises it: `set_by` has those that differ. `validate` is called with all local steps of a
+    complete search, and raises InvalidInput if they show that the model is not what its author meant.
     """
 
     system: System
     component_names: tuple[str, ...]
     network: Network = Network.CONSUMED
-    messages_max: int = 8
+    messages_max: int = MESSAGES_MAX
     link_max: int | None = None
     budgets: Mapping[str, int | None] = field(default_factory=dict)
     joint_events: tuple[JointEvent, ...] = ()
@@ -233,8 +248,14 @@ class Model:
     describe: Callable[[Any], str] = str
     record: Callable[[Sequence[Action]], Sequence[Struct]] | None = None
     chain_max: int = 16
+    bounds: Mapping[str, int] = field(default_factory=dict)
+    set_by: Mapping[str, str] = field(default_factory=dict)
+    validate: Callable[[Iterable[Transition]], None] | None = None
 
 
 # The network's own events, which are enabled if the model has a budget of that name.
 DROP = "drops"
 DUPLICATE = "duplicates"
+
+# The names of the network's bounds.
+MESSAGES, LINK = "messages_max", "link_max"

@@ -8,7 +8,7 @@ around the path's states looks for shorter paths between them.
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import combinations
@@ -17,7 +17,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.interning import Interned, Remembered
-from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, first_state, is_inside, moves, take
+from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, attempt, broken, first_state, is_inside, moves, take
+from kubeproof.conformance.explore.predicates import has_result, size_of
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Property, Step, System
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
@@ -63,7 +64,10 @@ class Remembering:
 
 
 class Walker:
-    """Walks through a model's states, and shrinks counterexamples. `taken` counts the steps of all walks."""
+    """Walks through a model's states, and shrinks counterexamples.
+
+    `taken` counts the steps of all walks, `dropped` those that they have tried, by the bound or budget that has dropped them.
+    """
 
     def __init__(self, model: Model, seed: int, limits: Limits) -> None:
         self._system = Remembering(model.system)
@@ -71,7 +75,9 @@ class Walker:
         self._random = Random(seed)
         self._limits = limits
         self._judge = Remembered(self._broken_by)
+        self._sizes = sorted({size_of(each, len(model.component_names)) for each in model.always})
         self.taken = 0
+        self.dropped: Counter[str] = Counter()
 
     @property
     def local_steps(self) -> int:
@@ -80,6 +86,8 @@ class Walker:
 
     def walk(self, walks: int) -> Found | None:
         """The first violation in this many walks, shrunk; None if there is none. Raises LimitReached."""
+        if (wrong := broken(self._model, first_state(self._model))) is not None:
+            return Found(wrong, [], 0)
         for number in range(1, walks + 1):
             made = self._walk()
             if made is not None:
@@ -110,8 +118,12 @@ class Walker:
             place = self._random.choices(range(len(waiting)), weights)[0]
             move = waiting.pop(place)
             weights.pop(place)
-            reached = take(self._model, state, move)
-            if reached is not None and is_inside(self._model, reached[1]):
+            reached = attempt(self._model, state, move)
+            if isinstance(reached, str):
+                self.dropped[reached] += 1
+            elif reached is not None:
+                labels = [label for each in reached[0].taken for label in each.step.labels]
+                self.dropped.update(label for label in labels if label in self._model.bounds)
                 return move, reached
         return None
 
@@ -126,7 +138,7 @@ class Walker:
         """The first property that is violated after an action. Only combinations with a changed component are checked."""
         changed = {each.component for each in action.taken}
         components = range(len(state.locals))
-        for size in (1, 2, len(components)):
+        for size in self._sizes:
             for chosen in combinations(components, size):
                 if not changed.isdisjoint(chosen):
                     wrong = self._judge(tuple([state.locals[component] for component in chosen]))
@@ -136,8 +148,8 @@ class Walker:
 
     def _broken_by(self, chosen: tuple[Local, ...]) -> Property | None:
         everybody = len(self._model.component_names)
-        asked = (each for each in self._model.always if (each.components or everybody) == len(chosen))
-        return next((each for each in asked if not each.holds(*chosen)), None)
+        asked = (each for each in self._model.always if size_of(each, everybody) == len(chosen))
+        return next((each for each in asked if any(has_result(each, False, [chosen]))), None)
 
     # ---- shrinking
 

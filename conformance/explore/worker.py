@@ -18,6 +18,7 @@ from kubeproof.conformance.explore.compiled.tables import (
     PAIRS,
     ROWS,
     SENDS_MAX,
+    WITHOUT_SUCCESSOR,
     Asks,
     Batch,
     Edges,
@@ -73,7 +74,7 @@ class Worker:
         self._world = world
         self._combinations = combinations
         self.taken: Numbers = np.zeros(1 << 10, np.int64)
-        self.totals: Numbers = _apart(3, np.int64)
+        self.totals: Numbers = _apart(WITHOUT_SUCCESSOR + 1 + world.bounds + len(model.budgets), np.int64)
         self.edges = Edges(np.empty(0, np.int32), np.empty(0, np.int32), np.empty(0, np.int32), np.zeros(1, np.int64))
         self.ended: list[int] = []
         self._is_simple = not (world.numbered or world.fifo or len(world.joint) or (world.kept and world.images > 1))
@@ -211,6 +212,7 @@ def _batch(model: Model, world: World) -> Batch:
         moves=np.empty((most, 4), np.int32),
         sums=_apart(world.images, np.uint64),
         queue=np.empty(SENDS_MAX * max(world.chain_max, world.components), np.int32),
+        dropped=np.empty(most, np.int32),
         tally=_apart(2, np.int64),
     )
 
@@ -223,5 +225,6 @@ def _successors(model: Model, world: World) -> Successors:
         unseen=np.empty(most, np.int32),
         sums=_apart(world.images, np.uint64),
         known=np.empty(most, np.int32),
+        dropped=np.empty(most, np.int32),
         tally=_apart(2, np.int64),
     )

@@ -44,6 +44,7 @@ def explore(
     *,
     node: str | None = None,
     refines: Sequence[str] = (),
+    keep_steps: bool = False,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
     **settings: int | bool,
@@ -52,7 +53,8 @@ def explore(
 
     `scenario` is the name of one that ships, a YAML file, FILE.py[:NAME], or the function that makes the model. `settings` change
     sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every local step must
-    follow. Raises InvalidInput for a scenario that cannot be explored.
+    follow. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder changes. Raises
+    InvalidInput for a scenario that cannot be explored.
     """
     from kubeproof.conformance.report.exploration import exploration_lines
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -60,7 +62,7 @@ def explore(
     from kubeproof.conformance.scenarios.own_model import imported
 
     name = _source(scenario) if callable(scenario) else os.fspath(scenario)
-    how = How(available_processors(), keeps_steps=True, refines=tuple(refines), node=node)
+    how = How(available_processors(), keeps_steps=True, refines=tuple(refines), node=node, keeps_own_steps=keep_steps)
     texts = [f"{key}={str(value).lower()}" for key, value in settings.items()]
     limits = Limits(time_limit_s, memory_limit_mb)
     with ExitStack() as stack:

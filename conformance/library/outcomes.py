@@ -72,10 +72,18 @@ class Checked(Outcome, frozen=True, kw_only=True):
     evidence: list[Evidence] = []
 
 
+class Bound(msgspec.Struct, frozen=True):
+    """A bound or budget, with the number of steps that it has dropped."""
+
+    value: int
+    dropped: int
+
+
 class Explored(Outcome, frozen=True, kw_only=True):
     """An explored system: distinct and generated states, and the longest distance from the first state.
 
-    `counterexample` is the Run of a shortest violation, which `evidence` describes step by step.
+    `counterexample` is the Run of a shortest violation, which `evidence` describes step by step. `bounds` has all that have
+    dropped steps.
     """
 
     distinct: int = 0
@@ -83,6 +91,7 @@ class Explored(Outcome, frozen=True, kw_only=True):
     depth: int = 0
     complete: bool = False
     steps: int | None = None
+    bounds: dict[str, Bound] = {}
     counterexample: str | None = None
     evidence: list[Evidence] = []
 

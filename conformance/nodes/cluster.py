@@ -6,7 +6,19 @@ from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, S
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.conformance.explore.system import DROP, DUPLICATE, Event, Local, Message, Model, Network, Step, Symmetry
+from kubeproof.conformance.explore.system import (
+    DROP,
+    DUPLICATE,
+    LINK,
+    MESSAGES,
+    Event,
+    Local,
+    Message,
+    Model,
+    Network,
+    Step,
+    Symmetry,
+)
 from kubeproof.conformance.nodes import properties
 from kubeproof.conformance.nodes.member import Member, Panicked, after
 from kubeproof.conformance.nodes.node import (
@@ -74,7 +86,7 @@ class Cluster:
     def _events(self, component: int, state: Local) -> Iterator[Event]:
         if isinstance(state, Member):
             for name, argument in self.node.events(state.number, state.state):
-                if name != CAMPAIGN or (state.number <= self.candidates and self.observe(state).term < self.terms):
+                if name != CAMPAIGN or state.number <= self.candidates:
                     yield Event(name, argument, self.costs.get(name))
         if self.connected:
             for other in range(component + 1, self.members):
@@ -86,6 +98,8 @@ class Cluster:
             assert isinstance(event.argument, int)
             return Step(state, cuts=(event.argument,))
         assert isinstance(state, Member)
+        if event.name == CAMPAIGN and self.observe(state).term >= self.terms:
+            return Step(state, beyond="terms")
         own = NodeEvent(event.name, event.argument)
         step = self._taken(state, event.name, lambda: self.node.step(state.number, state.state, own))
         if step is not None and event.name == RESTART and self.connected:
@@ -157,6 +171,8 @@ def model(
         sometimes=properties.sometimes(cluster.observe, proposes=COSTS[PROPOSE] in happens),
         recoverable=(properties.can_commit(cluster.observe, finite),) if recovery else (),
         describe=Describing(cluster).describe,
+        bounds={"terms": terms},
+        set_by=dict.fromkeys((MESSAGES, LINK), "capacity" if capacity else "messages"),
     )
 
 

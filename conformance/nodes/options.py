@@ -27,6 +27,11 @@ def every_option(setup: Setup) -> Options:
     return {name: value for name, value in _values(setup).items() if name not in (*OF_THE_WORLD, *ONLY_OURS)}
 
 
+def options_to_explore(setup: Setup) -> Options:
+    """Return the same with one more term: the node offers the campaign that the cluster drops, so that it is counted."""
+    return every_option(setup) | {"terms": setup.terms + 1}
+
+
 def changed_options(setup: Setup) -> Options:
     """Return the options that differ from the defaults, except budgets."""
     usual = _values(Setup())

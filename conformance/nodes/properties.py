@@ -107,10 +107,16 @@ def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...
     two = observing.of_two
     properties = (
         Property("no_panic", "No node panics.", lambda state: not isinstance(state, Panicked)),
-        Property("election_safety", "No two members lead the same term.", two(election_safety), 2),
-        Property("log_matching", "Logs that share an entry are identical up to it.", two(log_matching), 2),
-        Property("state_machine_safety", "Members agree on what is committed.", two(state_machine_safety), 2),
-        Property("leader_completeness", "A leader has all entries committed in earlier terms.", two(leader_completeness), 2),
+        Property("election_safety", "No two members lead the same term.", two(election_safety), 2, ascending=True),
+        Property("log_matching", "Logs that share an entry are identical up to it.", two(log_matching), 2, ascending=True),
+        Property("state_machine_safety", "Members agree on what is committed.", two(state_machine_safety), 2, ascending=True),
+        Property(
+            "leader_completeness",
+            "A leader has all entries committed in earlier terms.",
+            two(leader_completeness),
+            2,
+            ascending=True,
+        ),
         Property(
             "next_index_above_match_index",
             "A leader never resends entries that a follower is known to have.",

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import cast
+from typing import Any, cast
 
 from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.run.properties import ENDED_EARLY
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 INDENT = " " * 10
@@ -17,19 +18,23 @@ def exploration_lines(result: Result) -> list[str]:
     details = result.details
     for spec, found in cast(Mapping[str, Mapping[str, object]], details.get("refines", {})).items():
         lines.append(INDENT + _refinement(spec, found))
-    for spec, why in cast(Mapping[str, str], details.get("not_judged", {})).items():
-        lines.append(f"{INDENT}not judged by {spec}: {printable(why)}")
+    for id_, why in cast(Mapping[str, str], details.get("not_judged", {})).items():
+        if not why.startswith(ENDED_EARLY):
+            lines.append(f"{INDENT}not checked: {printable(id_)}: {printable(why)}")
     if result.verdict is Verdict.VIOLATED and details.get("as_expected") is False:
         broken = details["expected_property"]
         lines.append(f"{INDENT}expected: {details['expected']}{f' ({broken})' if broken else ''}")
+    bounds = cast(Mapping[str, Mapping[str, Any]], details.get("bounds", {}))
     if details.get("counterexample"):
-        return lines
+        return lines + (_bounds(bounds) if details.get("needs_all_steps") else [])
+    within = ", ".join(f"{printable(name)}={each['value']}" for name, each in bounds.items())
+    unseen = "not seen so far" if not details.get("complete") else f"not within {within}" if bounds else "cannot happen"
     for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
         steps = cast(list[str] | None, seen["steps"])
-        unseen = "not seen so far" if result.verdict is Verdict.UNKNOWN else "cannot happen"
         lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {len(steps)} steps'}: {seen['sentence']}")
         lines += [f"{INDENT}  {printable(each)}" for each in steps or ()]
-    if "events" in details:
+    lines += _bounds(bounds)
+    if details.get("events"):
         counts = cast(Mapping[str, int], details["events"])
         lines.append(INDENT + "events: " + ", ".join(f"{name} {count:,}" for name, count in counts.items()))
     if never := cast(list[str], details.get("never")):
@@ -37,6 +42,18 @@ def exploration_lines(result: Result) -> list[str]:
     if probability := details.get("collision_probability"):
         lines.append(f"{INDENT}probability that a state was missed: at most {probability:.1e}")
     return lines
+
+
+def _bounds(bounds: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """The steps that each bound has dropped, and how to explore them."""
+    if not bounds:
+        return []
+    counts = ", ".join(f"{each['dropped']:,} by {name}={each['value']}" for name, each in bounds.items())
+    sizes = [f"{name}={each['value'] + 1}" for name, each in bounds.items() if each["is_size"]]
+    others = [name for name, each in bounds.items() if not each["is_size"]]
+    ways = [f"use --set {' '.join(sizes)}"] if sizes else []
+    ways += [f"raise {', '.join(others)} in the model"] if others else []
+    return [INDENT + printable(f"dropped steps: {counts}; to explore more, {', or '.join(ways)}")]
 
 
 def _refinement(spec: str, found: Mapping[str, object]) -> str:

@@ -13,6 +13,8 @@ from typing import cast
 from kubeproof.conformance.run.names import similar, unknown_value
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 
+ENDED_EARLY = "the search is incomplete"
+"""How the reason begins for the properties that a violation or a limit has left unchecked. The verdict says that already."""
 _DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 

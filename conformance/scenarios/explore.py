@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.explore import known_steps, liveness, saving
+from kubeproof.conformance.explore import known_steps, liveness, saving, symmetry
 from kubeproof.conformance.explore.checkpoint import EVERY_S, Checkpoint
 from kubeproof.conformance.explore.counterexample import Way, shortest, way_to
 from kubeproof.conformance.explore.dependencies import ENGINE
@@ -25,7 +25,8 @@ from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios import coverage, recorded
+from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import map_for, refine
 from kubeproof.conformance.scenarios.scenario import Scenario, load
@@ -37,15 +38,17 @@ if TYPE_CHECKING:
 NOT_AS_PINNED = "pinned_count"
 NOT_WITNESSED = "sometimes"
 NOT_REFINED = "refinement"
+NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 
 @dataclass(frozen=True, slots=True)
 class How:
     """The settings of a search: `threads`, whole states instead of fingerprints (`exact`), and a folder for a `checkpoint`.
 
-    `progress` is called after every level. With `keeps_steps`, local steps are kept on disk for the next search. All local
-    steps taken are checked against the specifications that the scenario refines, and those named in `refines`. `node` replaces
-    the implementation that is explored. The workers of a `cluster` share the states of a search.
+    `progress` is called after every level. With `keeps_steps`, local steps are kept on disk for the next search; those of a
+    custom model only with `keeps_own_steps`, as they may depend on any file or variable. All local steps taken are checked
+    against the specifications that the scenario refines, and those named in `refines`. `node` replaces the implementation that is
+    explored. The workers of a `cluster` share the states of a search.
     """
 
     threads: int = 1
@@ -57,13 +60,14 @@ class How:
     refines: tuple[str, ...] = ()
     node: str | None = None
     cluster: Cluster | None = None
+    keeps_own_steps: bool = False
 
 
 class Violation(NamedTuple):
     """A property that does not hold, and a path that shows it.
 
     Its last state violates a safety property. A property of recovery or liveness is violated after the last state, or in a run
-    that repeats `loop` forever.
+    that repeats `loop` forever. That `needs_all_steps`: one that was dropped might lead to the goal.
     """
 
     property: str
@@ -71,6 +75,7 @@ class Violation(NamedTuple):
     way: Way
     loop: Way
     is_safety: bool
+    needs_all_steps: bool = False
 
 
 class NotShown(Exception):
@@ -105,55 +110,61 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     model = scenario.model()
     judge = _judge(scenario.refines, how.refines, model)
     checkpoint = _checkpoint(scenario, how)
-    exploration = _exploration(name, model, limits, how, checkpoint)
+    is_custom = is_own(scenario.system)
+    exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
     resumed = checkpoint is not None and checkpoint.resume(exploration)
-    keeps_steps = how.keeps_steps and not (scenario.node and is_program(scenario.node))
+    keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not (scenario.node and is_program(scenario.node))
     key = saving.key_of(scenario.code(), *scenario.identity()) if keeps_steps else ""
     recalled = known_steps.recall(key, exploration.steps) if keeps_steps and not resumed else 0
-    details: dict[str, object] = {"complete": False, "counterexample": None, "steps": None}
-    verdict, broken, message = Verdict.HOLDS, None, ""
+    specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
+    found = Findings(not_judged=coverage.inapplicable(scenario, model))
+    is_finished = True
     try:
         violation = _explore(exploration, limits)
         if violation is not None and recalled and exploration.stored is not None:
             # Which shortest counterexample is found first depends on when each step became known: begin without any.
             with suppress(LimitReached):
                 violation = _explore(Exploration(model, limits, exact=how.exact), limits) or violation
-        if violation is None:
+        is_violated = violation is not None
+        lacking = coverage.too_narrow(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
+        if violation is None or lacking:
             confirm(model, None)
-            details["complete"] = True
-            verdict, broken, message = _outcome(scenario, exploration)
-            details |= _observed(exploration, limits)
+            _conclude(found, scenario, exploration, lacking)
+            found.details |= _observed(exploration, limits)
         else:
-            details |= evidence(name, scenario, model, violation)
-            verdict, broken = Verdict.VIOLATED, violation.property
-            message = f"{violation.sentence} Violated after {len(violation.way)} steps."
-        refused, more = judge(exploration, limits, verdict is Verdict.HOLDS)
-        details |= more
-        if verdict is Verdict.HOLDS and refused:
-            verdict, broken, message = Verdict.VIOLATED, NOT_REFINED, refused[0]
-            details["evidence"] = [{"file": None, "line": None, "what": line} for line in refused]
+            found.details |= evidence(name, scenario, model, violation)
+            found.violate(violation.property, f"{violation.sentence} Violated after {len(violation.way)} steps.")
+        judge(found, exploration, limits)
+        if found.verdict is Verdict.HOLDS and not found.properties:
+            found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
     except NotShown as violated:
-        verdict, broken, message = Verdict.VIOLATED, violated.broken.property.id, str(violated)
-        details |= {"steps": violated.broken.depth}
-        checkpoint = None  # it stays, for a search with more time
-        if judged := dict.fromkeys((*scenario.refines, *how.refines), str(violated.limit)):
-            details["not_judged"] = judged
+        found.violate(violated.broken.property.id, str(violated))
+        found.details["steps"] = violated.broken.depth
+        found.not_judged |= dict.fromkeys(specs, str(violated.limit))
+        is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as limit:
-        if verdict is Verdict.HOLDS:
-            verdict, message = Verdict.UNKNOWN, f"{limit} at depth {exploration.statistics.depth}"
-            details |= _observed(exploration, Limits())  # what was seen is near the beginning
+        if found.verdict is Verdict.HOLDS:
+            found.verdict, found.message = Verdict.UNKNOWN, f"{limit} at depth {exploration.statistics.depth}"
+            found.details |= _observed(exploration, Limits())  # what was seen is near the beginning
+            is_finished = False
         else:
-            details["not_judged"] = dict.fromkeys((*scenario.refines, *how.refines), str(limit))
-    details |= _figures(exploration) | {"resumed": resumed, "local_steps": exploration.steps.computed - recalled}
-    details["local_step_seconds"] = round(exploration.learning_s, 3)
-    if checkpoint is not None and verdict is not Verdict.UNKNOWN:
+            found.not_judged |= dict.fromkeys(specs, str(limit))
+    if checkpoint is not None and is_finished:
         checkpoint.forget()
     if keeps_steps and exploration.steps.computed > recalled:
         known_steps.keep(key, exploration.steps)
     as_pinned = scenario.pinned() in (None, exploration.statistics.distinct)
-    as_expected = as_pinned and scenario.expects(verdict, broken) and "not_judged" not in details
-    details |= {"expected": scenario.expected.value, "expected_property": scenario.property, "as_expected": as_expected}
-    return Result(name, "exploration", verdict, broken, message, time.perf_counter() - begun, details)
+    as_expected = as_pinned and scenario.expects(found.verdict, found.broken) and found.not_judged.keys().isdisjoint(specs)
+    found.details["bounds"] = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
+    found.details |= _figures(exploration) | {"resumed": resumed, "local_steps": exploration.steps.computed - recalled}
+    found.details["local_step_seconds"] = round(exploration.learning_s, 3)
+    found.details |= {"expected": scenario.expected.value, "expected_property": scenario.property, "as_expected": as_expected}
+    return found.result(name, [*coverage.property_ids(model), *specs], time.perf_counter() - begun)
+
+
+def _is_exhausted(violation: Violation | None) -> bool:
+    """Whether the search has visited all states, so that its outcome depends on the steps that bounds have dropped."""
+    return violation is None or violation.needs_all_steps
 
 
 def _checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
@@ -190,7 +201,7 @@ def _explore(exploration: Exploration, limits: Limits) -> Violation | None:
     try:
         exploration.run()
     except liveness.NotReached as broken:
-        return Violation(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False)
+        return Violation(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False, True)
     except Broken as broken:
         numbered = exploration.stored is not None
         try:
@@ -205,58 +216,66 @@ def _observed(exploration: Exploration, limits: Limits) -> dict[str, object]:
     """For each observable situation a shortest path, or None if it was not seen."""
     model, found = exploration.model, []
     for each in model.observable:
+        if (each.components or 0) > len(model.component_names):
+            continue
         steps: list[str] | None = None
         if each.id in exploration.witnessed:
-            alone = replace(model, always=(each,), sometimes=(), observable=(), recoverable=(), eventually=())
+            alone = replace(model, always=(each,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
             steps = recorded.sentences(model, shortest(alone, limits)[1])
         found.append({"id": each.id, "sentence": each.sentence, "steps": steps})
     return {"observable": found} if found else {}
 
 
-def _outcome(scenario: Scenario, exploration: Exploration) -> tuple[Verdict, str | None, str]:
-    """Check the pinned count and the witnesses of a search without a violation."""
+def _conclude(found: Findings, scenario: Scenario, exploration: Exploration, lacking: str | None) -> None:
+    """Judge a complete search without a violation: by what it is `lacking`, by its pinned count, and by its witnesses."""
+    found.details["complete"] = True
+    if exploration.model.validate is not None:
+        exploration.model.validate(exploration.taken_steps())
+    if lacking:
+        found.verdict, found.message = Verdict.UNKNOWN, lacking
+        return
+    found.properties, found.not_judged = coverage.checked(scenario, exploration)
     pinned, distinct = scenario.pinned(), exploration.statistics.distinct
+    missed = [id_ for id_, verdict in found.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
-        return Verdict.VIOLATED, NOT_AS_PINNED, f"expected {pinned} distinct states at this size, found {distinct}"
-    missed = [each.id for each in exploration.model.sometimes if each.id not in exploration.witnessed]
-    if missed:
-        return Verdict.VIOLATED, NOT_WITNESSED, f"never seen: {', '.join(missed)}"
-    if scenario.expected is Verdict.VIOLATED:
-        return Verdict.HOLDS, None, f"expected a violation of {scenario.property or 'a property'}, found none"
-    return Verdict.HOLDS, None, ""
+        found.violate(NOT_AS_PINNED, f"expected {pinned} distinct states at this size, found {distinct}")
+    elif missed:
+        found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_WITNESSED, f"never seen: {', '.join(missed)}"
+    elif scenario.expected is Verdict.VIOLATED:
+        found.message = f"expected a violation of {scenario.property or 'a property'}, found none"
 
 
-Judged = tuple[list[str], dict[str, object]]
-"""The problems found, in sentences, and details for the result."""
-
-
-def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[Exploration, Limits, bool], Judged]:
+def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[Findings, Exploration, Limits], None]:
     """Make the function that checks the local steps taken against specifications: the scenario's `own`, and those `asked` for.
 
-    A specification that does not apply to the model is reported in the details. If all else holds, one that was asked for
-    raises InvalidInput instead.
+    A specification that does not apply to the model is not judged. If all else holds, one that was asked for raises InvalidInput
+    instead.
     """
     for name in asked:
         map_for(name, model)
 
-    def judge(exploration: Exploration, limits: Limits, holds: bool) -> Judged:
+    def judge(found: Findings, exploration: Exploration, limits: Limits) -> None:
         sentences: list[str] = []
-        judged: dict[str, object] = {}
-        not_judged: dict[str, str] = {}
+        refines: dict[str, object] = {}
         for name in dict.fromkeys((*own, *asked)):
             try:
-                found = refine(map_for(name, model), model, exploration.taken_steps(), limits)
+                refined = refine(map_for(name, model), model, exploration.taken_steps(), limits)
             except InvalidInput as problem:
-                if holds and name in asked:
+                if found.verdict is Verdict.HOLDS and name in asked:
                     raise
-                not_judged[name] = str(problem)
+                found.not_judged[name] = str(problem)
                 continue
-            judged[name] = found.details()
-            if found.refused:
-                lines = found.described(model)
-                sentences += [f"{len(found.refused)} local steps are no steps of {name}: {lines[-1]}.", *lines]
-        told = {"refines": judged, "not_judged": not_judged}
-        return sentences, {key: value for key, value in told.items() if value}
+            refines[name] = refined.details()
+            if refined.refused:
+                lines = refined.described(model)
+                sentences += [f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}.", *lines]
+                found.properties[name] = Verdict.VIOLATED
+            elif found.details["complete"] and found.verdict is not Verdict.UNKNOWN:
+                found.properties[name] = Verdict.HOLDS
+        found.details |= {"refines": refines} if refines else {}
+        if found.verdict is Verdict.HOLDS and sentences:
+            found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_REFINED, sentences[0]
+            found.details["evidence"] = [{"file": None, "line": None, "what": line} for line in sentences]
 
     return judge
 
@@ -264,6 +283,7 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
 def _figures(exploration: Exploration) -> dict[str, object]:
     statistics = exploration.statistics
     events, labels = exploration.coverage()
+    labels = Counter({label: count for label, count in labels.items() if label not in exploration.model.bounds})
     return {
         "distinct": statistics.distinct,
         "generated": statistics.generated,
@@ -302,6 +322,7 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
     return {
         "steps": len(violation.way),
         **({"loop": len(violation.loop)} if violation.loop else {}),
+        **({"needs_all_steps": True} if violation.needs_all_steps else {}),
         "counterexample": str(path),
         "replay": shlex.join(["kubeproof", "replay", str(path), *_needed(name, scenario)]),
         "evidence": evidence,

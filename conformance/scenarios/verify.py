@@ -128,7 +128,7 @@ def _explored_scenario(name: str, limits: Limits) -> Result:
     if verdict is Verdict.HOLDS and (run := result.details["counterexample"]) is not None:
         shutil.rmtree(Path(str(run)).parent)  # the counterexample is expected, so it is not kept
     message = f"{result.verdict} as expected" if verdict is Verdict.HOLDS else f"expected otherwise: {result.message}"
-    details = _details(result, "distinct", "generated", "refines")
+    details = _details(result, "distinct", "generated", "refines", "bounds")
     return Result(result.subject, "exploration", verdict, None, message, result.seconds, details)
 
 

@@ -7,7 +7,9 @@ import time
 from kubeproof.conformance.explore.walks import LENGTH, Walker
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Violation, evidence
+from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 
@@ -16,16 +18,20 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits) -
     begun = time.perf_counter()
     model = scenario.model()
     walker = Walker(model, seed, limits)
-    details: dict[str, object] = {"complete": False, "counterexample": None, "steps": None}
-    verdict, broken, message = Verdict.UNKNOWN, None, f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
+    message = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
+    found = Findings(Verdict.UNKNOWN, message=message, not_judged=coverage.inapplicable(scenario, model))
     try:
-        found = walker.walk(walks)
-        if found is not None:
-            violation = Violation(found.property.id, found.property.sentence, found.way, [], is_safety=True)
-            details |= evidence(name, scenario, model, violation) | {"walks": found.walks}
-            verdict, broken = Verdict.VIOLATED, violation.property
-            message = f"{violation.sentence} Violated after {len(violation.way)} steps."
+        wrong = walker.walk(walks)
+        if wrong is not None:
+            violation = Violation(wrong.property.id, wrong.property.sentence, wrong.way, [], is_safety=True)
+            found.details |= evidence(name, scenario, model, violation) | {"walks": wrong.walks}
+            found.violate(violation.property, f"{violation.sentence} Violated after {len(violation.way)} steps.")
+        elif all(each.id in found.not_judged for each in model.always):
+            found.message = "nothing could fail: expected a property that applies in always, as walks check no others"
+        elif not walker.taken:
+            found.message = "no walk takes a step: expected an event that is enabled within the bounds"
     except LimitReached as limit:
-        message = str(limit)
-    details |= {"walked": walker.taken, "local_steps": walker.local_steps, "seed": seed}
-    return Result(name, "exploration", verdict, broken, message, time.perf_counter() - begun, details)
+        found.message = str(limit)
+    found.details["bounds"] = coverage.bounds(scenario, model, walker.dropped)
+    found.details |= {"walked": walker.taken, "local_steps": walker.local_steps, "seed": seed}
+    return found.result(name, [*coverage.property_ids(model), *scenario.refines], time.perf_counter() - begun)

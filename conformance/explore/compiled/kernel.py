@@ -24,10 +24,13 @@ from kubeproof.conformance.explore.compiled.successors import collect
 from kubeproof.conformance.explore.compiled.tables import (
     BATCH,
     ENDS,
+    GENERATED,
     KNOWN,
     OUT,
+    OUTSIDE,
     PAIRS,
     ROWS,
+    WITHOUT_SUCCESSOR,
     Asks,
     Batch,
     Edges,
@@ -62,8 +65,8 @@ def expand(
 
     Returns the number of new states, and the index in `todo` at which it stopped: early if `found`, `edges` or `asks` is nearly
     full. Rows are numbered from `origin`, new ones from `first_number`; `store` has all rows if whole rows are compared.
-    `totals` counts successors within the bounds, those outside (too many messages), and rows without any successor; `taken`
-    counts how often each local step was taken.
+    `totals` counts successors within the bounds, those outside, rows without any successor, and the steps that each bound
+    and budget has dropped; `taken` counts how often each local step was taken.
     """
     most = batch.word.shape[0]
     count = pending = at = 0
@@ -75,7 +78,7 @@ def expand(
             at += 1
             reached = collect(world, rows[number], number, steps, asks, batch, pending)
             if reached >= 0:
-                note_complete(number, batch.tally[0], batch.tally[1], asks, totals)
+                note_complete(number, batch.tally[0], batch.dropped, batch.tally[OUT], world.bounds, asks, totals)
                 pending = reached
             else:
                 stop = note_incomplete(number, asks)
@@ -131,7 +134,7 @@ def expand_simple(
                 known = batch.tally[KNOWN]
                 for each in range(known):
                     taken[batch.known[each]] += 1
-                note_complete(number, end - pending + known, batch.tally[OUT], asks, totals)
+                note_complete(number, end - pending + known, batch.dropped, batch.tally[OUT], world.bounds, asks, totals)
                 pending = end
             else:
                 stop = note_incomplete(number, asks)
@@ -159,12 +162,16 @@ def expand_simple(
 
 
 @inlined
-def note_complete(number: Any, inside: Any, outside: Any, asks: Asks, totals: Any) -> None:
-    """Record a row whose successors are all in the batch."""
-    totals[0] += inside
-    totals[1] += outside
+def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: Any, asks: Asks, totals: Any) -> None:
+    """Record a row whose successors are all in the batch. A step that a budget drops is no successor, not even outside."""
+    outside = 0
+    for at in range(count):
+        totals[WITHOUT_SUCCESSOR + dropped[at]] += 1
+        outside += dropped[at] <= bounds
+    totals[GENERATED] += inside
+    totals[OUTSIDE] += outside
     if inside + outside == 0:
-        totals[2] += 1
+        totals[WITHOUT_SUCCESSOR] += 1
         asks.ends[asks.counts[ENDS]] = number
         asks.counts[ENDS] += 1
 

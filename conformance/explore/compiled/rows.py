@@ -18,11 +18,15 @@ from kubeproof.conformance.explore.compiled.hashing import (
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
+    COST,
     CUTS,
     ENDLESS,
     FIRST_SENT,
+    LINK_COST,
+    MESSAGES_COST,
     MISSING,
     NOT_ENABLED,
+    OUT,
     PAIRS,
     SENT_COUNT,
     STATE,
@@ -36,9 +40,17 @@ from kubeproof.conformance.explore.compiled.tables import (
     World,
 )
 
-REACHED, OUTSIDE, BLOCKED, INCOMPLETE = range(4)
+REACHED, BLOCKED, INCOMPLETE = range(3)
+"""The outcomes of building a row. A negative one is the cost of the bound or budget that drops the step."""
 
 MOST = np.uint64(0xFFFFFFFFFFFFFFFF)
+
+
+@inlined
+def note_dropped(batch: Any, cost: Any) -> None:
+    """Record a step of the current row that the bound or budget of this cost drops."""
+    batch.dropped[batch.tally[OUT]] = cost
+    batch.tally[OUT] += 1
 
 
 @inlined
@@ -204,8 +216,10 @@ def build(
         return take_chain(world, row, place, left, steps, asks, batch, entry, np.int64(length))
     end = copy_without(world, row, place if via == VIA_DROP else -1, new)
     if via == VIA_DUPLICATE:
-        if end == new.shape[0] or (world.fifo and is_full(world, steps.link, new, end, row[place])):
-            return OUTSIDE
+        if end == new.shape[0]:
+            return -MESSAGES_COST
+        if world.fifo and is_full(world, steps.link, new, end, row[place]):
+            return -LINK_COST
         for at in range(end, place, -1):
             new[at] = new[at - 1]
         end += 1
@@ -238,6 +252,12 @@ def take_chain(
 
     The message at `place` is consumed (-1: none). Builds the row, and returns REACHED if it is a successor.
     """
+    for number in range(length):
+        cost = steps.steps[batch.chain[entry, number], COST]
+        if 0 < cost <= world.bounds:
+            return -cost
+    if left < 0:
+        return left
     new = batch.built[entry]
     end = copy_without(world, row, place, new)
     new[world.components] = left
@@ -245,7 +265,7 @@ def take_chain(
     for number in range(length):
         tail = take(steps, batch, new, batch.chain[entry, number], tail)
         end = cut_by(world, steps, new, end, batch.chain[entry, number])
-    fits = True
+    excess = 0
     while head < tail:
         message = batch.queue[head]
         head += 1
@@ -255,7 +275,7 @@ def take_chain(
             if end < new.shape[0] and not (world.fifo and is_full(world, steps.link, new, end, message)):
                 end = insert(world, steps.link, new, end, message)
             else:
-                fits = False
+                excess += 1
             continue
         local = new[steps.destination[message]]
         step = look_up(steps.keys, steps.values, pair_key(local, message))
@@ -264,6 +284,8 @@ def take_chain(
             return INCOMPLETE
         if step == NOT_ENABLED:
             return BLOCKED
+        if steps.steps[step, COST]:  # receiving is free, unless it is beyond a bound
+            return -steps.steps[step, COST]
         if length >= world.chain_max:
             asks.counts[ENDLESS] = batch.chain[entry, 0]
             return INCOMPLETE
@@ -275,7 +297,9 @@ def take_chain(
         return INCOMPLETE
     pad(new, end)
     batch.chain_length[entry] = length
-    return REACHED if fits else OUTSIDE
+    if excess:
+        return -MESSAGES_COST if end + excess > new.shape[0] else -LINK_COST
+    return REACHED
 
 
 @inlined

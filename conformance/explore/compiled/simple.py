@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.hashing import compiled, inlined, look_up, pair_key
-from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint
+from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint, note_dropped
 from kubeproof.conformance.explore.compiled.seen import add as add_to_seen
 from kubeproof.conformance.explore.compiled.seen import fetch, first_slot, is_in_line, prefetch
 from kubeproof.conformance.explore.compiled.tables import (
@@ -37,10 +37,10 @@ from kubeproof.conformance.explore.compiled.tables import (
     KNOWN,
     LEFT,
     LOCAL_SHIFT,
+    MESSAGES_COST,
     MISSING,
     NEW_MAX,
     NEW_SHIFT,
-    OUT,
     PLACE,
     REACHED_BY,
     ROOM_SHIFT,
@@ -107,6 +107,8 @@ def collect(
                 pending = add_step(
                     world, row, end, room, number, steps, moves.events, event, -1, left, total, batch, seen, pending
                 )
+            else:
+                note_dropped(batch, -left)
     for place in range(components + 1, end):
         message = row[place]
         if place > components + 1 and row[place - 1] == message:
@@ -126,11 +128,14 @@ def collect(
             )
         for loss in range(2):
             cost = world.duplicate_cost if loss else world.drop_cost
-            left = steps.after_cost[budget, cost] if cost >= 0 else np.int32(-1)
+            if cost < 0:
+                continue
+            left = steps.after_cost[budget, cost]
             if left < 0:
+                note_dropped(batch, -left)
                 continue
             if loss and end == row.shape[0]:
-                batch.tally[OUT] += 1
+                note_dropped(batch, MESSAGES_COST)
                 continue
             if last >= 0 and was_sent_before and not world.kept and end + loss <= room_before:
                 note_known(batch, DROPPED)
@@ -228,7 +233,7 @@ def add_step(
     elif place >= 0:
         more -= 1
     if end + more > row.shape[0]:
-        batch.tally[OUT] += 1
+        note_dropped(batch, MESSAGES_COST)
         return pending
     if end + more <= room or (least == total and left == row[world.components]):
         note_known(batch, step)

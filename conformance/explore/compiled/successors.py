@@ -10,7 +10,6 @@ from kubeproof.conformance.explore.compiled.hashing import compiled, inlined, lo
 from kubeproof.conformance.explore.compiled.rows import (
     INCOMPLETE,
     MOST,
-    OUTSIDE,
     REACHED,
     ask,
     build,
@@ -18,12 +17,14 @@ from kubeproof.conformance.explore.compiled.rows import (
     end_of,
     fingerprint,
     fingerprint_of,
+    note_dropped,
     sum_of,
 )
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST,
     FIRST_SENT,
+    MESSAGES_COST,
     MISSING,
     NOT_ENABLED,
     SENT_COUNT,
@@ -41,10 +42,10 @@ from kubeproof.conformance.explore.compiled.tables import (
 @inlined
 def collect(world: World, row: Any, number: Any, steps: StepTable, asks: Asks, batch: Batch, pending: Any) -> int:
     """Add the successors of one row to the batch. Returns its new length, -1 if a local step is missing."""
-    moves = collect_moves(world, row, steps, asks, batch)
-    complete = moves >= 0
     batch.tally[0] = 0
     batch.tally[1] = 0
+    moves = collect_moves(world, row, steps, asks, batch)
+    complete = moves >= 0
     end = end_of(world, row)
     for image in range(world.images):
         batch.sums[image] = sum_of(world, steps, row, image)
@@ -63,7 +64,7 @@ def collect(world: World, row: Any, number: Any, steps: StepTable, asks: Asks, b
             pending = add_built(world, np.int64(number), steps, np.int64(status), np.int64(via), batch, np.int64(pending))
             continue
         if outside:
-            batch.tally[1] += 1
+            note_dropped(batch, MESSAGES_COST)
             continue
         batch.tally[0] += 1
         batch.row[pending] = number
@@ -119,9 +120,13 @@ def collect_moves(world: World, row: Any, steps: StepTable, asks: Asks, batch: B
 
 @inlined
 def note_move(steps: StepTable, budget: Any, cost: Any, step: Any, place: Any, via: Any, batch: Batch, count: Any) -> Any:
-    """Add a candidate to `moves` if the budget covers its cost. Returns the number of candidates."""
+    """Add a candidate to `moves` if the budget covers its cost. Returns the number of candidates.
+
+    A joint event is added in any case: it counts as dropped only if its parts are enabled.
+    """
     left = steps.after_cost[budget, cost]
-    if left < 0:
+    if left < 0 and via < VIA_JOINT:
+        note_dropped(batch, -left)
         return count
     batch.moves[count, 0] = step
     batch.moves[count, 1] = place
@@ -165,8 +170,8 @@ def after_loss(world: World, row: Any, end: Any, steps: StepTable, place: Any, d
 @compiled
 def add_built(world: World, number: Any, steps: StepTable, status: Any, via: Any, batch: Batch, pending: Any) -> Any:
     """Add a successor whose row is already built, if `status` is REACHED."""
-    if status == OUTSIDE:
-        batch.tally[1] += 1
+    if status < 0:
+        note_dropped(batch, -status)
     if status != REACHED:
         return pending
     batch.tally[0] += 1

@@ -30,7 +30,7 @@ class World(NamedTuple):
     """The parameters that are the same for all rows. Costs are columns of `StepTable.after_cost`, -1 for what never happens.
 
     Each row of `joint` is a joint event: the part of each component (-1: none), and the cost. An action has at most `chain_max`
-    local steps.
+    local steps. The costs from 1 to `bounds` are those of steps beyond a bound.
     """
 
     components: int
@@ -44,6 +44,13 @@ class World(NamedTuple):
     exact: bool
     link_max: int
     chain_max: int
+    bounds: int
+
+
+MESSAGES_COST, LINK_COST = 1, 2
+"""The costs of steps beyond the network's bounds."""
+GENERATED, OUTSIDE, WITHOUT_SUCCESSOR = range(3)
+"""The first totals of a search. The steps that were dropped for a cost follow at `WITHOUT_SUCCESSOR + cost`."""
 
 
 class StepTable(NamedTuple):
@@ -56,8 +63,8 @@ class StepTable(NamedTuple):
     - By step: `steps` (see the columns). Its messages are in `sends`.
 
     Words have a column for each renamed image, the identity first. The word of a step is the sum of the word of the new state
-    and, unless messages are kept, those of the messages sent. `after_cost[budget, cost]` is the remaining budget, -1 if it is
-    used up; cost 0 is free.
+    and, unless messages are kept, those of the messages sent. `after_cost[budget, cost]` is the remaining budget or, negated, the
+    cost that cannot be paid; cost 0 is free.
     """
 
     events: Ints
@@ -103,7 +110,8 @@ class Batch(NamedTuple):
     the fingerprint.
 
     The other fields are work space for the current row: `moves` are the candidates (step, place, remaining budget, via), `sums`
-    the sums of its images, `queue` messages to be delivered, and `tally` the numbers of successors within and outside the bounds.
+    the sums of its images, `queue` messages to be delivered, `dropped` the cost of each step that a bound or budget has dropped,
+    and `tally` the numbers of successors and of dropped steps.
     """
 
     row: Numbers
@@ -120,6 +128,7 @@ class Batch(NamedTuple):
     moves: Ints
     sums: Words
     queue: Ints
+    dropped: Ints
     tally: Numbers
 
 
@@ -149,7 +158,7 @@ class Successors(NamedTuple):
 
     Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. `unseen` lists
     those that the first look does not find. The other fields are work space for the current row: the `sums` of its images, the
-    steps to `known` successors, which need no look, and the numbers of these and of successors outside the bounds (`tally`).
+    steps to `known` successors, which need no look, the costs of `dropped` steps, and the numbers of both (`tally`).
     """
 
     word: Words
@@ -157,6 +166,7 @@ class Successors(NamedTuple):
     unseen: Ints
     sums: Words
     known: Ints
+    dropped: Ints
     tally: Numbers
 
 

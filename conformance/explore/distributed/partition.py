@@ -49,7 +49,6 @@ def outline(model: Model) -> Model:
     return replace(
         model,
         system=cast(System, None),
-        budgets={},
         joint_events=tuple([JointEvent("", ())] * len(model.joint_events)),
         symmetry=None,
         always=(),
@@ -60,6 +59,7 @@ def outline(model: Model) -> Model:
         eventually=(),
         describe=str,
         record=None,
+        validate=None,
     )
 
 

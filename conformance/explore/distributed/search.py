@@ -42,7 +42,7 @@ class DistributedExploration(Exploration):
         self._learner = Learner(model, self.steps, processes)
         self._gather, self._size = gather, size
         self._version = 0
-        self._counts: tuple[Numbers, Numbers] = np.zeros(3, np.int64), np.zeros(1, np.int64)
+        self._counts: tuple[Numbers, Numbers] = self._totals(), np.zeros(1, np.int64)
 
     def search(self) -> None:
         """Visit every state, as `Exploration.search`."""
@@ -112,7 +112,7 @@ class DistributedExploration(Exploration):
         for each in counts[1::2]:
             taken[: len(each)] += each
         self._counts = np.sum(counts[::2], axis=0), taken
-        self.statistics.generated, self.statistics.outside, self.statistics.ends = self._counts[0].tolist()
+        self._note_totals(self._counts[0])
 
     def _taken(self) -> Numbers:
         return self._counts[1]

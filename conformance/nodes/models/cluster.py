@@ -7,7 +7,7 @@ from collections.abc import Collection
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
 from kubeproof.conformance.nodes.catalogue import answers_as_reference, node_of
-from kubeproof.conformance.nodes.options import every_option
+from kubeproof.conformance.nodes.options import options_to_explore
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 
@@ -42,7 +42,7 @@ def model(
         setup = Setup(
             members, terms, proposals, restarts, heartbeats, candidates=candidates, messages=messages, endless_heartbeats=endless
         )
-        options |= every_option(setup)
+        options |= options_to_explore(setup)
     return cluster.model(
         node_of(node, members, options),
         members,

@@ -10,7 +10,7 @@ from typing import ParamSpec
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
 from kubeproof.conformance.nodes.catalogue import answers_as_reference, node_of
-from kubeproof.conformance.nodes.options import changed_options, every_option, refuse
+from kubeproof.conformance.nodes.options import changed_options, options_to_explore, refuse
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -34,7 +34,7 @@ class NodesSetup(Setup):
 def model_of(setup: NodesSetup) -> Model:
     """Build the model of a setup. InvalidInput for settings that only the model of the reference supports."""
     refuse(setup, NOT_HERE, "clusters of nodes do not have it")
-    options = every_option(setup) if answers_as_reference(setup.node) else changed_options(setup)
+    options = options_to_explore(setup) if answers_as_reference(setup.node) else changed_options(setup)
     return cluster.model(
         node_of(setup.node, setup.members, {**options, **dict.fromkeys(setup.bugs, True)}),
         setup.members,

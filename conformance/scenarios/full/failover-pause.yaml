@@ -5,4 +5,4 @@ options: {fault: pause}
 expected: holds
 distinct:
   - {size: {}, states: 3977}
-  - {size: {masters: 3, replicas: 2, deletions: 1}, states: 121560}
+  - {size: {masters: 3, replicas: 2, deletions: 1, lag: 2}, states: 121560}

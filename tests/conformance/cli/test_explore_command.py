@@ -23,9 +23,10 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover")
     assert done.returncode == 0, done.stderr
-    first, judged, events, never, missed = (line.strip() for line in done.stdout.splitlines())
+    first, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
     assert first.startswith("HOLDS     election-failover  (479 distinct, ")
     assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
+    assert dropped.startswith("dropped steps: ")
     assert events.startswith("events: ")
     assert "elector_crash" in events
     assert never == "never under these bounds: conflict, fell back from the fast path"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable
 from dataclasses import replace
-from itertools import combinations
+from itertools import combinations, permutations
 from unittest.mock import patch
 
 import pytest
@@ -157,11 +157,12 @@ def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Mo
         states = naive(model).states
     except ValueError:
         return
-    for size in (1, 2, None):
+    for size, ascending in ((1, False), (2, False), (2, True), (3, False), (None, False)):
         asked.clear()
-        explored(replace(model, always=(Property("asked", "Is asked.", ask, size),)))
+        explored(replace(model, always=(Property("asked", "Is asked.", ask, size, ascending),)))
         chosen = len(model.component_names) if size is None else size
-        assert asked == {repr(each) for state in states for each in combinations(state.locals, chosen)}
+        choose = combinations if ascending or size is None else permutations
+        assert asked == {repr(each) for state in states for each in choose(state.locals, chosen)}
 
 
 @settings(max_examples=100, derandomize=True, deadline=None)

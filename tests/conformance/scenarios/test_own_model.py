@@ -109,7 +109,7 @@ def test_kept_steps_are_those_of_the_file_as_it_is_now(tmp_path: Path) -> None:
     rules.write_text("from typing import NamedTuple\nclass Grant(NamedTuple):\n    by: int = 0\nGRANTED = Grant()\n")
     granted = ('"granted"', "GRANTED"), ("SERVER = 0", "from rules import GRANTED\n\nSERVER = 0")
     path = written(tmp_path, *granted)
-    keeping = How(keeps_steps=True)
+    keeping = How(keeps_own_steps=True)
     first, again = explored(path, how=keeping), explored(path, how=keeping)
     assert first.details["local_steps"] != 0
     assert again.details["local_steps"] == 0

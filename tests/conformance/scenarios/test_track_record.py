@@ -189,6 +189,9 @@ def test_a_control_that_proves_nothing_is_no_pass() -> None:
     """Nobody is elected in a control that must see a leader."""
     twice = bugs.load_bugs()[TWICE]
     result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"terms": 0}), Limits())
+    assert (result.verdict, result.details["off"]) == (Verdict.UNKNOWN, "unknown")
+    assert result.message == "off: no step changes the initial state within terms=0"
+    result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits())
     assert (result.verdict, result.details["off"]) == (Verdict.VIOLATED, "violated")
     assert "seen sometimes" in result.message
 

@@ -45,6 +45,7 @@ def model(
         BackupSystem(clients, keys, restores, bump, mark_compacted, saves_empty, options),
         ("cluster",),
         messages_max=0,
+        bounds={"restores": restores},
         budgets={WRITES: writes, COMPACTIONS: compactions, DISCONNECTS: disconnects, SAVES: saves},
         always=properties.always(options, leaves_out),
         sometimes=(properties.TOLD, properties.GOES_ON),

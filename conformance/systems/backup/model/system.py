@@ -61,11 +61,10 @@ class BackupSystem:
         cluster = _cluster(state)
         yield from (Event(WRITE, request, WRITES) for request in self._writes(cluster))
         yield from (Event(COMPACT, request, COMPACTIONS) for request in compactions(cluster.made))
-        if cluster.restores < self.restores:
-            if self.saves_empty or cluster.made.changes:
-                yield Event(SAVE, None, SAVES)
-            if cluster.saved is not None:
-                yield Event(RESTORE)
+        if cluster.restores < self.restores and (self.saves_empty or cluster.made.changes):
+            yield Event(SAVE, None, SAVES)
+        if cluster.saved is not None:
+            yield Event(RESTORE)
         for number, client in enumerate(cluster.clients):
             stream = cluster.stream(number)
             if stream is not None:
@@ -81,7 +80,7 @@ class BackupSystem:
         if event.name == SAVE:
             return self._save(cluster, server)
         if event.name == RESTORE:
-            return self._restore(cluster)
+            return self._restore(cluster) if cluster.restores < self.restores else Step(cluster, beyond="restores")
         if event.name in (WRITE, COMPACT):
             assert isinstance(event.argument, PutRequest | DeleteRangeRequest | CompactionRequest)
             return self._write(cluster, server, event.argument)

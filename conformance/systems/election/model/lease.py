@@ -53,7 +53,7 @@ class LeaseComponent:
         told: tuple[Message, ...] = ()
         if request.verb is not Verb.GET and answer.outcome is Outcome.OK:
             if 0 < self.writes < stored.resource_version:
-                return None
+                return Step(state, beyond="writes")
             stored = self._canonical(stored)
             answer = answer._replace(record=stored.record, resource_version=stored.resource_version)
             if not self.writes:

@@ -251,6 +251,7 @@ def model(
             *(RESOURCE_LABELS if resource else ()),
         ),
         describe=Describe(relative=not writes),
+        bounds={"writes": writes},
     )
     longest = max(lease_duration, request_timeout, drain, recovery_deadline, last_lease_duration, last_renew_deadline)
     if longest <= BY_TICKS_MAX or slow_clocks or keeps_wall_clocks or recovery or progress:

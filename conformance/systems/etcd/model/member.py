@@ -103,7 +103,7 @@ class MemberComponent:
             yield from (HEARTBEAT, REPORT)
         else:
             yield ASK_AGAIN
-            if state.term < self.terms:
+            if self.terms:
                 yield CAMPAIGN
         yield DEFRAGMENT
 
@@ -112,6 +112,8 @@ class MemberComponent:
         assert isinstance(state, Running)
         if event == CRASH:
             return self._restarted(state)
+        if event == CAMPAIGN and state.term >= self.terms:
+            return Step(state, beyond="terms")
         member = self.member(state)
         match event:
             case _ if event == COMMIT:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
-from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step, budgets_of
+from kubeproof.conformance.explore.system import MESSAGES, Event, Local, Message, Model, Step, budgets_of
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.model import labels, properties
@@ -152,6 +152,8 @@ def model(
         ),
         labels=(labels.ASKED, labels.APPLIED, labels.ANSWERED, *((labels.CRASHED,) if crashes else ())),
         describe=describe,
+        bounds={"terms": terms},
+        set_by={MESSAGES: "messages"},
     )
 
 

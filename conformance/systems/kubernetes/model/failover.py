@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Le
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, KNOWN_BUGS, describe
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Component, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Component, Program, Programs
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
 from kubeproof.conformance.systems.kubernetes.model.users import send
@@ -48,7 +48,7 @@ def model(
     faults: int = 1,
     deletions: int = 0,
     scalings: int = 0,
-    lag: int = 2,
+    lag: int = 0,
     fault: str = "crash",
     symmetry: bool = True,
     every_order: bool = False,
@@ -57,13 +57,15 @@ def model(
     """Build the model. `fault` happens to masters so many times; users delete pods, and change the number of replicas.
 
     Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written. As all replicas are created
-    in one step, it is at least their number. With `every_order` they see each change in a step of its own, else see unhurried.py.
+    in one step, it is at least their number. 0 is one more than that, so that a scheduler can see all new pods and
+    still miss a binding. With `every_order` they see each change in a step of its own, else see unhurried.py.
     """
     require_known("bugs", bugs, KNOWN_BUGS)
     if replicas + bool(scalings) > nodes:
         problem = "expected at most the number of nodes, of which each has room for one pod; with scalings, one less"
         raise InvalidInput("size.replicas", None, problem)
-    lag = max(lag, replicas + bool(scalings))
+    pods = replicas + bool(scalings)
+    lag = max(lag, pods) if lag else pods + 1
     template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
     setup = (ACCOUNT, *[new_node(f"node-{each}") for each in range(nodes)], new(REPLICA_SETS, "web", spec=template))
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
@@ -98,6 +100,8 @@ def model(
         observable=tuple(_observable(server, replicas)),
         recoverable=(_recovery(server, tuple(budgets)),),
         describe=describe,
+        bounds={LAG: lag},
+        set_by={"pauses" if fault == "pause" else "crashes": "faults"},
     )
 
 

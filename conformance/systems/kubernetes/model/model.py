@@ -15,8 +15,8 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
 from kubeproof.conformance.systems.kubernetes.model.leadership import Lock
 from kubeproof.conformance.systems.kubernetes.model.manager import NOTHING, Manager, Managing
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Program, Programs
-from kubeproof.conformance.systems.kubernetes.model.scheduling import Scheduling
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
 from kubeproof.impl.apiserver.bugs import KNOWN_BUGS as SERVER_BUGS
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
@@ -81,8 +81,17 @@ def model(
         chain_max=CHAIN_MAX,
         budgets=budgets,
         describe=describe,
+        bounds={LAG: min([lag for each in made.programs.values() for lag in _lags(each)], default=0)},
+        set_by={"lost answers": "lost_answers"},
         **_promised(server, system.names, made, tuple(name for name in budgets if name != "time")),
     )
+
+
+def _lags(program: Any) -> list[int]:
+    """The lag of a program with informers, which may be wrapped by others."""
+    if isinstance(program, Manager | SchedulerProgram):
+        return [program.lag]
+    return _lags(program.program) if hasattr(program, "program") else []
 
 
 def _with_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Cluster:

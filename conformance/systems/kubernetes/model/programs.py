@@ -16,6 +16,8 @@ CLOCK = "clock"
 """Names of components."""
 LATE = "late"
 """The budget of writes that take time, while everything else goes on."""
+LAG = "lag"
+"""The bound of the events that a program has yet to see."""
 
 
 class Call(NamedTuple):
@@ -121,7 +123,7 @@ class Programs:
     def __init__(self, programs: Mapping[str, Program], *, has_late_writes: bool = False) -> None:
         self.names, self.programs = tuple(programs), tuple(programs.values())
         self._has_late_writes = has_late_writes
-        self._observed: dict[tuple[int, Hashable, Hashable, bool, bool], Hashable | None] = {}
+        self._observed: dict[tuple[int, Hashable, Hashable, bool, bool], tuple[Hashable | None, bool]] = {}
         self._done: dict[tuple[int, Busy], tuple[Call | Done | None, bool]] = {}
         """Steps that programs have taken: the next call or the end, and whether anything was written."""
 
@@ -164,13 +166,14 @@ class Programs:
         key = id(program.acting()), before, body.news, can_wait, isinstance(state, Busy)
         if key not in self._observed:
             noted = program.observe(before, body.news, can_wait=can_wait)
-            if noted is None and not isinstance(state, Busy) and (hurried := program.hurried(before, body.news)):
+            is_full = noted is None
+            if is_full and not isinstance(state, Busy) and (hurried := program.hurried(before, body.news)):
                 noted = program.observe(hurried, body.news)
-            self._observed[key] = noted
-        noted = self._observed[key]
+            self._observed[key] = noted, is_full
+        noted, is_full = self._observed[key]
         if noted is None:
-            return None
-        return Step(state._replace(before=noted) if isinstance(state, Busy) else noted)
+            return Step(state, beyond=LAG)
+        return Step(state._replace(before=noted) if isinstance(state, Busy) else noted, labels=(LAG,) if is_full else ())
 
     def _go_on(self, component: int, busy: Busy, *, may_write: bool = False) -> Step | None:
         key = id(self.programs[component].acting(busy.event)), busy

@@ -136,7 +136,7 @@ class ClientComponent:
                 yield Event(LOCK, member)
             if self.revokes and state.since_granted is not None:
                 yield Event(REVOKE, member, REVOCATIONS)
-            if len(state.keepalives) < self.keepalives:
+            if self.keepalives:
                 yield Event(KEEP_ALIVE, member, KEEPALIVES)
         if state.works:
             yield from (STOP, WRITE)
@@ -145,6 +145,8 @@ class ClientComponent:
         """Apply an event or the passing of a tick."""
         if event == TICK:
             return Step(self._older(state))
+        if event.name == KEEP_ALIVE and len(state.keepalives) >= self.keepalives:
+            return Step(state, beyond=KEEPALIVES)
         if event == STOP:
             return Step(state._replace(works=False))
         if event == WRITE:

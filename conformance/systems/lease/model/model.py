@@ -179,6 +179,7 @@ def model(
             *(("resource",) if lock else ()),
         ),
         messages_max=0,
+        bounds={KEEPALIVES: keepalives},
         budgets={
             TERMS: terms,
             CRASHES: crashes,

@@ -163,10 +163,20 @@ def _clock(setup: Setup, member: int, state: Running) -> Iterator[system.Event]:
         yield system.Event(HEARTBEAT, costs=None if setup.endless_heartbeats else "heartbeats")
         if setup.check_quorum or state.node.raft.lead_transferee != NO_ID:
             yield system.Event(ELECTION_TIMEOUT, costs=QUORUM_CHECKS)
-    elif setup.check_quorum and state.node.raft.lead != NO_ID and state.node.raft.election_elapsed < ELECTION_TICK:
+    elif _is_in_lease(setup, state):
         yield system.Event(LEASE_ENDS, costs=TIMEOUTS)
-    elif state.term < setup.terms and setup.may_campaign(member) and member in state.config.voters.ids():
+    elif state.term < setup.terms and would_campaign(setup, member, state):
         yield system.Event(CAMPAIGN)
+
+
+def would_campaign(setup: Setup, member: int, state: Running) -> bool:
+    """Whether a member campaigns at its next timeout, unless it has reached the last term."""
+    is_waiting = not state.leads and not _is_in_lease(setup, state)
+    return is_waiting and setup.may_campaign(member) and member in state.config.voters.ids()
+
+
+def _is_in_lease(setup: Setup, state: Running) -> bool:
+    return setup.check_quorum and state.node.raft.lead != NO_ID and state.node.raft.election_elapsed < ELECTION_TICK
 
 
 def _pending_work(state: Running) -> Iterator[system.Event]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import wraps
 from typing import ParamSpec
@@ -10,16 +10,19 @@ from typing import ParamSpec
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.systems.raft.model.labels import possible
-from kubeproof.conformance.systems.raft.model.member import Members
+from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, Members, would_campaign
 from kubeproof.conformance.systems.raft.model.prepare import prepared
 from kubeproof.conformance.systems.raft.model.properties import always, sometimes
 from kubeproof.conformance.systems.raft.model.record import record
 from kubeproof.conformance.systems.raft.model.recovery import recoverable
 from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.model.symmetry import symmetry
 from kubeproof.impl.raft.types import Message
 
 P = ParamSpec("P")
+TERMS = "terms"
+LATER_CAMPAIGN = system.Event(CAMPAIGN, TERMS)
 
 
 @dataclass(frozen=True)
@@ -32,12 +35,25 @@ class Begun(Members):
         return self.first
 
 
+@dataclass(frozen=True)
+class Bounded(Begun):
+    """Members that offer a campaign in the last term, too, so that the explorer counts it as dropped."""
+
+    def events(self, component: int, state: system.Local) -> Iterator[system.Event]:
+        yield from super().events(component, state)
+        if isinstance(state, Running) and state.term >= self.setup.terms and would_campaign(self.setup, component + 1, state):
+            yield LATER_CAMPAIGN
+
+    def step(self, component: int, state: system.Local, event: system.Event) -> system.Step | None:
+        return system.Step(state, beyond=TERMS) if event == LATER_CAMPAIGN else super().step(component, state, event)
+
+
 def model_of(setup: Setup) -> Model:
     """The model of a setup."""
     first, _ = prepared(setup)
     names = [f"member {member}" for member in setup.ids]
     return Model(
-        Begun(setup, first=tuple(first)),
+        Bounded(setup, first=tuple(first)),
         tuple([*names, "client"] if setup.has_client else names),
         messages_max=setup.messages,
         budgets=setup.budgets(),
@@ -48,6 +64,8 @@ def model_of(setup: Setup) -> Model:
         labels=possible(setup),
         describe=describe,
         record=lambda actions: record(setup, actions),
+        bounds={TERMS: setup.terms},
+        set_by={system.MESSAGES: "messages"},
     )
 
 

@@ -143,11 +143,13 @@ def keeps(promise: str) -> Callable[[Local], bool]:
 
 PANIC = Property("no_panic", "No member panics.", no_panic)
 PAPER = (
-    Property("election_safety", "No two members lead the same term.", election_safety, 2),
-    Property("log_matching", "Logs that share an entry are identical up to it.", log_matching, 2),
-    Property("state_machine_safety", "Members agree on what is committed.", state_machine_safety, 2),
-    Property("leader_completeness", "A leader has all entries committed in earlier terms.", leader_completeness, 2),
-    Property("votes_are_kept", "A member keeps its vote for the rest of the term.", votes_are_kept, 2),
+    Property("election_safety", "No two members lead the same term.", election_safety, 2, ascending=True),
+    Property("log_matching", "Logs that share an entry are identical up to it.", log_matching, 2, ascending=True),
+    Property("state_machine_safety", "Members agree on what is committed.", state_machine_safety, 2, ascending=True),
+    Property(
+        "leader_completeness", "A leader has all entries committed in earlier terms.", leader_completeness, 2, ascending=True
+    ),
+    Property("votes_are_kept", "A member keeps its vote for the rest of the term.", votes_are_kept, 2, ascending=True),
 )
 COMMIT_QUORUM = Property("commit_quorum", "A leader commits only entries acknowledged by a quorum of voters.", commit_quorum)
 MEMBERSHIP = (

@@ -138,7 +138,7 @@ class Kept:
 
 def always(requests: tuple[WatchCreateRequest, ...]) -> tuple[Property, ...]:
     """The invariants of the model."""
-    return tuple(Property(each.__name__, says, Kept(each, requests), 2) for each, says in PROMISES.items())
+    return tuple(Property(each.__name__, says, Kept(each, requests), 2, ascending=True) for each, says in PROMISES.items())
 
 
 # ---- what must stay reachable

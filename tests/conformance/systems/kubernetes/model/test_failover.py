@@ -6,6 +6,7 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.coverage import dropped_steps
 from kubeproof.conformance.systems.kubernetes.model.api import Stored
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from tests.conformance.explore.random_systems import naive
@@ -49,6 +50,22 @@ def test_the_moment_at_which_changes_are_seen_makes_no_difference(settings: dict
     assert found.witnessed.keys() == every.witnessed.keys() == expected
     assert objects(found) == objects(every)
     assert found.statistics.distinct < every.statistics.distinct
+
+
+@pytest.mark.slow
+def test_default_bounds_let_two_schedulers_overcommit_a_node() -> None:
+    settings = {"masters": 2, "replicas": 2, "fault": "pause"}
+    assert explored(**settings).witnessed["overcommitted_node"] == 8
+    narrow = explored(**settings, lag=2)
+    assert "overcommitted_node" not in narrow.witnessed
+    assert dropped_steps(narrow)["lag"]
+
+
+@pytest.mark.parametrize("every_order", [False, True])
+def test_the_lag_is_reported_until_it_restricts_nothing(every_order: bool) -> None:
+    settings = {"masters": 1, "nodes": 1, "fault": "none", "every_order": every_order}
+    assert dropped_steps(explored(**settings, lag=1))["lag"]
+    assert not dropped_steps(explored(**settings, lag=4))["lag"]
 
 
 def test_after_a_pause_two_lead() -> None:

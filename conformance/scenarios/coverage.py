@@ -1,0 +1,94 @@
+"""What a search has covered: the properties that it has checked, and the bounds that have dropped steps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from kubeproof.conformance.explore.explorer import DEADLOCK, Exploration
+from kubeproof.conformance.explore.plain import first_state, successors
+from kubeproof.conformance.explore.predicates import size_of
+from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.own_model import is_own
+from kubeproof.conformance.scenarios.scenario import Scenario
+
+Bounds = dict[str, dict[str, object]]
+"""By the name of its setting: the `value` of a bound, the number of steps that it has `dropped`, and whether it `is_size`."""
+
+
+def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> Bounds:
+    """Describe the bounds and budgets that have dropped so many steps."""
+    link_max = model.messages_max if model.link_max is None else model.link_max
+    values = {MESSAGES: int(model.messages_max), LINK: int(link_max), **model.budgets, **model.bounds}
+    counts: dict[str, int] = {}
+    found: Bounds = {}
+    for bound, value in values.items():
+        if dropped.get(bound):
+            name = model.set_by.get(bound, bound)
+            counts[name] = counts.get(name, 0) + dropped[bound]
+            shown = scenario.size.get(name, value) if bound == MESSAGES else value  # it may be a multiple of its size
+            found[name] = {"value": shown, "dropped": counts[name], "is_size": name in scenario.size}
+    return found
+
+
+def dropped_steps(exploration: Exploration) -> dict[str, int]:
+    """The steps that each bound and budget has dropped, or has replaced by others."""
+    dropped, (_, labels) = dict(exploration.statistics.dropped), exploration.coverage()
+    return dropped | {bound: dropped.get(bound, 0) + labels[bound] for bound in exploration.model.bounds}
+
+
+def property_ids(model: Model) -> list[str]:
+    """The ids of all that a model can violate."""
+    deadlock = () if model.may_end is None else (DEADLOCK,)
+    return [each.id for each in (*model.always, *deadlock, *model.sometimes, *model.recoverable, *model.eventually)]
+
+
+def inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
+    """The properties that no search of this model checks, each with the reason."""
+    found = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out")
+    components = len(model.component_names)
+    for each in (*model.always, *model.observable):
+        if (size := size_of(each, components)) > components:
+            found[each.id] = f"it is about {size} components, and the model has {components}"
+    return found
+
+
+def checked(scenario: Scenario, exploration: Exploration) -> tuple[dict[str, Verdict], dict[str, str]]:
+    """The verdict of each property after a complete search without a violation, and the others with what they lack."""
+    model = exploration.model
+    not_judged = inapplicable(scenario, model)
+    not_judged |= {id_: "its `when` is true in no state" for id_, applies in exploration.applies.items() if not applies}
+    events, _ = exploration.coverage()
+    for certain in model.eventually:  # an event may not exist at this size, but one that is misspelt would count as fair
+        for name in sorted({*certain.unfair} - events.keys()):
+            if hint := similar(name, events):
+                not_judged[certain.id] = f"its `unfair` has {name}, which is no event{hint}"
+    missed = {each.id for each in model.sometimes} - exploration.witnessed.keys()
+    ids = [id_ for id_ in property_ids(model) if id_ not in not_judged]
+    return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, not_judged
+
+
+def too_narrow(scenario: Scenario, exploration: Exploration, *, is_violated: bool) -> str | None:
+    """Why the bounds of a complete search were too narrow to say anything about the system; None if they were not.
+
+    Results hold within the bounds that a model has chosen. These are not chosen: a default, and one that rules out a step in
+    every state. If liveness `is_violated` because nothing happens, and no bound is the cause, that is a result.
+    """
+    model, found = exploration.model, exploration.statistics
+    dropped = bounds(scenario, model, dropped_steps(exploration))
+    if found.distinct == 1 and (found.outside or not is_violated) and _stands_still(model):
+        names = ", ".join(f"{name}={each['value']}" for name, each in dropped.items())
+        return "no step changes the initial state" + (f" within {names}" if names else ": expected an event that is enabled")
+    if count := found.dropped.get(MESSAGES):
+        if isinstance(model.messages_max, Default):
+            return f"the default messages_max={model.messages_max} dropped {count:,} steps: set it in the model"
+        if is_own(scenario.system) and (sent := exploration.steps.most_sent()) > model.messages_max:
+            return f"a step sends {sent} messages, so it is never taken within messages_max={model.messages_max}: raise it"
+    return None
+
+
+def _stands_still(model: Model) -> bool:
+    """Whether the initial state has no other successor. Under symmetry, its renamed images count as one state with it."""
+    first = first_state(model)
+    return all(reached == first for _, reached in successors(model, first))
