@@ -3,37 +3,18 @@
 from __future__ import annotations
 
 import pickle
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import wraps
+from numbers import Integral
 from typing import Any
 
-from kubeproof.conformance.explore.system import (
-    Event,
-    Eventually,
-    JointEvent,
-    Local,
-    Message,
-    Model,
-    Property,
-    Recoverable,
-    Step,
-    System,
-)
+from kubeproof.conformance.explore.plain import same
+from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step, System
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.own_fields import first_problem
 from kubeproof.conformance.scenarios.own_file import File, shortened
-
-SEQUENCES = {
-    "component_names": str,
-    "joint_events": JointEvent,
-    "always": Property,
-    "sometimes": Property,
-    "recoverable": Recoverable,
-    "eventually": Eventually,
-    "labels": str,
-}
-"""Fields of a model that are sequences, with the type of their items."""
 
 
 def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:
@@ -44,11 +25,8 @@ def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[...
         model = build(**arguments)
         if not isinstance(model, Model):
             raise file.wrong(f"{name}: expected a Model, got {shortened(repr(model))}")
-        for field, type_ in SEQUENCES.items():
-            value = getattr(model, field)
-            if not isinstance(value, tuple | list) or not all(isinstance(each, type_) for each in value):
-                expected = f"expected a tuple of {type_.__name__}, such as ({type_.__name__}(...),)"
-                raise file.wrong(f"{name}: {field}: {expected}, got {shortened(repr(value))}")
+        if problem := first_problem(model):
+            raise file.wrong(f"{name}: {problem}")
         if type(model.system).__module__.startswith("kubeproof."):
             return model
         system = Checked(model.system, tuple(model.component_names), file)
@@ -72,22 +50,24 @@ class Checked:
     def initial(self) -> Sequence[Local]:
         """Return the first state of each component."""
         with self._at("initial"):
-            states = tuple(self.system.initial())
+            states, again = tuple(self.system.initial()), tuple(self.system.initial())
         if len(states) != len(self.names):
             raise self._wrong("initial", f"expected a state for each of the {len(self.names)} component_names, got {len(states)}")
         for name, state in zip(self.names, states, strict=True):
             self._require_value(f"initial: {name}", "a state", state)
+        self._require_same("initial", "states", states, again)
         return states
 
     def events(self, component: int, state: Local) -> Iterable[Event]:
         """Return the events that the component offers."""
         where = f"{self.names[component]}, events"
         with self._at(where):
-            events = tuple(self.system.events(component, state))
+            events, again = tuple(self.system.events(component, state)), tuple(self.system.events(component, state))
         for event in events:
             if not isinstance(event, Event):
                 raise self._wrong(where, f"expected an Event, got {shortened(repr(event))}")
             self._require_value(where, "an event", event)
+        self._require_same(where, "events", events, again)
         return events
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
@@ -113,13 +93,20 @@ class Checked:
         if not isinstance(step.sends, tuple) or not all(isinstance(message, Message) for message in step.sends):
             raise self._wrong(where, f"expected a tuple of Message in sends, as in (Message(...),), got {shortened(step.sends)}")
         for message in step.sends:
-            if message.to not in range(len(self.names)):
+            if not isinstance(message.to, Integral) or message.to not in range(len(self.names)):
                 raise self._wrong(where, f"expected a message to a component from 0 to {len(self.names) - 1}, got {message.to}")
             self._require_value(where, "a message", message)
         self._require_value(where, "a state", step.state)
-        if step != again:
-            raise self._wrong(where, f"expected the same step each time, got {shortened(step)}, then {shortened(again)}")
+        if isinstance(step.labels, str):
+            raise self._wrong(where, f"expected a tuple in labels, as in ({step.labels!r},), got a string")
+        if not all(other in range(len(self.names)) for other in step.cuts):
+            raise self._wrong(where, f"expected components from 0 to {len(self.names) - 1} in cuts, got {step.cuts}")
+        self._require_same(where, "step", step, again)
         return step
+
+    def _require_same(self, where: str, what: str, first: Hashable, again: Hashable) -> None:
+        if not same(first, again):
+            raise self._wrong(where, f"expected the same {what} each time, got {shortened(first)}, then {shortened(again)}")
 
     def _require_value(self, where: str, what: str, value: object) -> None:
         """Check a value: it is sent between processes and looked up, so it must be hashable, and equal to its copy."""

@@ -1,0 +1,105 @@
+"""Checks the fields of a custom model. The explorer would ignore many wrong values, and report that the model holds."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+
+from kubeproof.conformance.explore.system import Event, Eventually, JointEvent, Model, Network, Property, Recoverable, Symmetry
+from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.scenarios.own_file import shortened
+
+SEQUENCES = {
+    "component_names": str,
+    "joint_events": JointEvent,
+    "always": Property,
+    "sometimes": Property,
+    "observable": Property,
+    "recoverable": Recoverable,
+    "eventually": Eventually,
+    "labels": str,
+}
+"""Fields of a model that are sequences, with the type of their items."""
+
+
+def first_problem(model: Model) -> str | None:
+    """The first wrong field, with what is expected. Each check relies on those before it."""
+    checks = _types, _bounds, _properties, _joint_events, _symmetry
+    return next((problem for check in checks for problem in check(model)), None)
+
+
+def _types(model: Model) -> Iterator[str]:
+    for field, type_ in SEQUENCES.items():
+        value = getattr(model, field)
+        if not isinstance(value, tuple | list) or not all(isinstance(each, type_) for each in value):
+            yield _wrong(field, f"a tuple of {type_.__name__}, such as ({type_.__name__}(...),)", value)
+    for field in ("budgets", "bounds", "set_by"):
+        if not isinstance(value := getattr(model, field), Mapping):
+            yield _wrong(field, "a dict", value)
+    if not model.component_names:
+        yield _wrong("component_names", "at least one name", model.component_names)
+    if not isinstance(model.network, Network):
+        yield _wrong("network", "Network.CONSUMED, Network.KEPT or Network.FIFO", model.network)
+
+
+def _bounds(model: Model) -> Iterator[str]:
+    optional = {"link_max": model.link_max, **{f"budgets: {name}": value for name, value in model.budgets.items()}}
+    numbers = {"messages_max": model.messages_max, "chain_max": model.chain_max}
+    numbers |= {f"bounds: {name}": value for name, value in model.bounds.items()}
+    for field, value in (numbers | {field: value for field, value in optional.items() if value is not None}).items():
+        if not isinstance(value, int) or value < 0:
+            yield _wrong(field, "a whole number from 0 on", value)
+    if model.link_max is not None and model.network is not Network.FIFO:
+        yield _wrong("link_max", "None, as only Network.FIFO has links", model.link_max)
+
+
+def _properties(model: Model) -> Iterator[str]:
+    for each in (*model.always, *model.sometimes, *model.observable):
+        if each.components is not None and (type(each.components) is not int or each.components < 1):
+            yield _wrong(f"{each.id}: components", "how many local states it is given: 1, 2, or None for all", each.components)
+        if not callable(each.holds):
+            yield _wrong(f"{each.id}: holds", "a function", each.holds)
+    for goal in (*model.recoverable, *model.eventually):
+        if not callable(goal.goal) or not callable(goal.when):
+            yield _wrong(goal.id, "functions as goal and when", (goal.goal, goal.when))
+    if model.may_end is not None and not callable(model.may_end):
+        yield _wrong("may_end", "a function or None", model.may_end)
+    ids = Counter(each.id for field in SEQUENCES for each in getattr(model, field) if hasattr(each, "id"))
+    for each in (*model.sometimes, *model.observable):
+        if ids[each.id] > 1:  # one that is seen would count for both
+            yield f"{each.id}: expected an id of its own, got {ids[each.id]} properties with it"
+    for possible in model.recoverable:
+        if isinstance(possible.without, str):
+            yield _wrong(f"{possible.id}: without", "a tuple of the names of budgets", possible.without)
+        for name in possible.without:
+            if name not in model.budgets:
+                yield f"{possible.id}: without: {unknown_value(name, model.budgets) if model.budgets else f'no budget {name}'}"
+    for certain in model.eventually:
+        if isinstance(certain.unfair, str):
+            yield _wrong(f"{certain.id}: unfair", "a set of the names of events", certain.unfair)
+
+
+def _joint_events(model: Model) -> Iterator[str]:
+    for joint in model.joint_events:
+        events = [each for each in joint.parts if each is not None]
+        if len(joint.parts) != len(model.component_names) or not events or not all(isinstance(each, Event) for each in events):
+            yield _wrong(f"{joint.name}: parts", "an Event or None for each component, and not only None", joint.parts)
+        if any(each.costs for each in events):
+            yield _wrong(f"{joint.name}: parts", "no costs, which belong to the JointEvent", joint.parts)
+
+
+def _symmetry(model: Model) -> Iterator[str]:
+    if model.symmetry is None:
+        return
+    if not isinstance(model.symmetry, Symmetry):
+        yield _wrong("symmetry", "a Symmetry or None", model.symmetry)
+    groups, last = model.symmetry.groups, len(model.component_names) - 1
+    if not all(isinstance(block, tuple | list) and len(block) == len(group[0]) for group in groups for block in group):
+        yield _wrong("symmetry", "components, or groups of blocks of the same length", model.symmetry.components)
+    named = [component for group in groups for block in group for component in block]
+    if len({*named} & {*range(last + 1)}) != len(named):
+        yield _wrong("symmetry", f"components from 0 to {last}, each at most once", model.symmetry.components)
+
+
+def _wrong(field: str, expected: str, value: object) -> str:
+    return f"{field}: expected {expected}, got {shortened(repr(value))}"
