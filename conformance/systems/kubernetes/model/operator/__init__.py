@@ -1,0 +1,77 @@
+"""An operator of a user, as a model: its replicas with the API server, of which any may be leader, be paused and crash."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import Api
+from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT
+from kubeproof.conformance.systems.kubernetes.model.operator.replica import IDLE, RECONCILE, Operator, Reconcile, Request
+from kubeproof.conformance.systems.kubernetes.model.operator.requests import USER, Change, Changes, given, require_effects, shown
+from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds, Rule, properties
+from kubeproof.conformance.systems.kubernetes.model.operator.turns import Turns, is_leading
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Program
+
+__all__ = ["IDLE", "Change", "Operator", "Reconcile", "Request", "Rule", "operator_model"]
+
+
+def operator_model(
+    reconcile: Reconcile,
+    *,
+    always: Sequence[Rule] = (),
+    recoverable: Sequence[Rule] = (),
+    setup: Sequence[Change] = (),
+    changes: Sequence[Change] = (),
+    replicas: int = 2,
+    pauses: int = 1,
+    lagging: int = 0,
+) -> Model:
+    """Build a model of an operator with the API server. Raises InvalidInput.
+
+    Its `replicas` are leader in turns, in any order. `pauses` times a leader is paused between two requests: others take over,
+    and it resumes or crashes. The last `lagging` replicas have an API server that is behind, as requests with resourceVersion=0
+    show. After the requests of the `setup`, a user makes the `changes` in their order, between any two requests of the operator.
+
+    What is `always` true is checked after every request. What is `recoverable` must be reachable from every state, without
+    another pause, and still be true when the leader's pass has ended.
+    """
+    for name, value, least in (("replicas", replicas, 1), ("pauses", pauses, 0), ("lagging", lagging, 0)):
+        if not isinstance(value, int) or value < least:
+            raise InvalidInput(name, None, f"expected a whole number of at least {least}, got {value!r}")
+    if not callable(reconcile):
+        raise InvalidInput("reconcile", None, f"expected a function, got {type(reconcile).__name__}")
+    servers = [max(0, number - (replicas - lagging)) for number in range(1, replicas + 1)]
+    operators = {f"replica {number}": Operator(reconcile, each) for number, each in enumerate(servers, 1)}
+    server = Api([ACCOUNT, *given("setup", setup)], lagging=lagging)
+    changed = given("changes", changes)
+    user: dict[str, Program] = {USER: Changes(changed)} if changed else {}
+    system = Turns({API: server, **operators, **user}, has_late_writes=pauses > 0)
+    operator = Operator(reconcile, 0)
+    invariants, goals = properties(Kinds(server, operator, changed), always, recoverable)
+    return Model(
+        system,
+        system.names,
+        messages_max=0,
+        chain_max=CHAIN_MAX + replicas,
+        budgets={LATE: pauses},
+        set_by={LATE: "pauses"},
+        joint_events=tuple(system.joint_events()),
+        always=invariants,
+        recoverable=goals,
+        describe=partial(_describe, operator),
+        validate=partial(require_effects, server, system.names),
+    )
+
+
+def _describe(operator: Operator, value: Any) -> str:
+    if not isinstance(value, Busy):
+        return describe(value)
+    if value.event != RECONCILE:
+        return "paused before a change"
+    request = operator.request_after(tuple([each.answer for each in value.answers]))
+    return f"{'about to' if is_leading(value) else 'paused before'} {shown(request)}"

@@ -1,0 +1,127 @@
+"""A replica of a user's operator: a function that sends requests, as a component whose state is the responses so far."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Protocol
+
+from kubeproof.conformance.explore.system import Event
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent
+from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX
+from kubeproof.conformance.systems.kubernetes.model.operator.requests import checked, shown
+from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
+from kubeproof.impl.client.requests import Object
+
+
+class Request(Protocol):
+    """Sends a request, and returns the code and the object of the response. Patches are merged."""
+
+    def __call__(self, method: str, path: str, value: Object | None = None, /) -> tuple[int, Object]: ...
+
+
+Reconcile = Callable[[Request], object]
+"""One pass of an operator: it reads and writes by requests alone."""
+IDLE, STANDBY = "idle", "standby"
+"""The states between two passes: the replica may start one, or the leader is in the middle of one."""
+RECONCILE = Event("reconcile")
+REQUESTS_MAX = (CHAIN_MAX - 1) // 2
+"""A whole pass must fit into one action, in which each request takes two local steps."""
+
+
+class _Stop(BaseException):
+    """Ends a pass at its next request. Operators catch Exception."""
+
+
+@dataclass(frozen=True)
+class Operator(Program):
+    """A replica, which remembers nothing from one pass to the next.
+
+    A pass is run again from its start for each response, until it has got them all.
+    """
+
+    reconcile: Reconcile
+    server: int
+    _next: dict[Answers, Sent | None] = field(default_factory=dict, compare=False)
+
+    def initial(self) -> str:
+        return IDLE
+
+    def events(self, state: str) -> Iterator[Event]:
+        if state == IDLE:
+            yield RECONCILE
+        yield Event("crash")
+
+    def do(self, state: str, event: Event) -> Work:
+        if event.name == "crash":
+            return Done(state)
+        responses: Answers = ()
+        while sent := self.request_after(responses):
+            responses = (*responses, (yield Call(API, sent, is_write=sent.method != "GET")))
+        return None
+
+    def observe(self, _state: str, news: str, *, can_wait: bool = True) -> str:  # noqa: ARG002
+        return news
+
+    def request_after(self, responses: Answers) -> Sent | None:
+        """The request after these responses, None at the end of the pass. Raises InvalidInput."""
+        if responses not in self._next:
+            before = [self.request_after(responses[:count]) for count in range(len(responses))]
+            first, again = self._run(responses), self._run(responses)
+            self._require_same(before, first[: len(before)])
+            self._require_same(first, again)
+            if first == [None]:
+                raise mistake(self.reconcile, "expected a function that calls its argument to send requests, it has sent none")
+            if first[-1] and len(responses) == REQUESTS_MAX:
+                problem = f"expected a pass of at most {REQUESTS_MAX} requests, got one more: {shown(first[-1])}"
+                raise mistake(self.reconcile, f"{problem}; return instead of waiting for a change")
+            self._next[responses] = first[-1]
+        return self._next[responses]
+
+    def _run(self, responses: Answers) -> list[Sent | None]:
+        """The requests of a pass up to the first without a response. If it ends before that, the last one is None."""
+        requests: list[Sent | None] = []
+        problems: list[str] = []
+
+        def request(method: str, path: str, value: Object | None = None) -> tuple[int, Object]:
+            if not problems and len(requests) <= len(responses):
+                try:
+                    requests.append(checked(method, path, value, self.server))
+                except ValueError as error:
+                    problems.append(str(error))
+            if problems or len(requests) > len(responses):
+                raise _Stop
+            response = responses[len(requests) - 1]
+            return response.code, response.body
+
+        try:
+            self.reconcile(request)
+        except (_Stop, Exception):
+            # What the function does after it was stopped, in a bare `except` or in `finally`, does not happen in a real pass.
+            if not problems and len(requests) <= len(responses):
+                raise
+        if problems:
+            raise mistake(self.reconcile, problems[0])
+        return requests if len(requests) > len(responses) else [*requests, None]
+
+    def _require_same(self, first: list[Sent | None], again: list[Sent | None]) -> None:
+        for one, other in zip(first, again, strict=False):
+            if one != other:
+                same_path = one and other and shown(one) == shown(other)
+                got = f"{shown(one)}, then {'another object in it' if same_path else shown(other)}"
+                advice = "keep no state between passes, and use no clock or random numbers"
+                raise mistake(self.reconcile, f"expected the same requests after the same responses, got {got}: {advice}")
+
+
+def mistake(function: object, problem: str) -> InvalidInput:
+    """An error in a function of the user, with the place where it is defined."""
+    code = getattr(function, "__code__", None)
+    if code is None:
+        return InvalidInput(name_of(function), None, problem)
+    return InvalidInput(code.co_filename, code.co_firstlineno, f"{name_of(function)}: {problem}")
+
+
+def name_of(function: object) -> str:
+    """The name of a function, also of a partial one or of an object that can be called."""
+    return str(getattr(getattr(function, "func", function), "__name__", type(function).__name__))

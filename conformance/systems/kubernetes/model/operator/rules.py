@@ -1,0 +1,112 @@
+"""The rules about an operator: functions of the objects, which name kinds as kubectl does."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property, partial
+from typing import Any
+
+from kubeproof.conformance.explore.system import Property, Recoverable
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Answers, Api, Sent, Stored, View
+from kubeproof.conformance.systems.kubernetes.model.operator.replica import Operator, mistake, name_of
+from kubeproof.conformance.systems.kubernetes.model.operator.turns import is_leading
+from kubeproof.conformance.systems.kubernetes.model.programs import LATE
+from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION
+from kubeproof.impl.apiserver.custom.resource import kinds_of
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Kind
+from kubeproof.impl.client.requests import Object
+
+Rule = Callable[[View], bool]
+"""A function of the objects, whose name and docstring are those of the property: `view.all("pods")` lists the pods."""
+
+
+def _by_name(kinds: Iterable[Kind]) -> dict[str, str]:
+    """The folders of the kinds that are stored, by each name that kubectl accepts, in lower case."""
+    return {
+        f"{name}{suffix}".rstrip("."): kind.folder
+        for kind in kinds
+        if "" not in kind.strategy.actions
+        for name in (kind.plural, kind.singular, *kind.short_names)
+        for suffix in ("", f".{kind.group}", f".{kind.version}.{kind.group}")
+    }
+
+
+BUILT_IN = _by_name(KINDS)
+
+
+class Kinds:
+    """The kinds that rules may name: those built in, and those that the setup, the user or the operator defines."""
+
+    def __init__(self, server: Api, operator: Operator, changes: Sequence[Sent]) -> None:
+        self.server, self._operator, self._changes = server, operator, changes
+
+    def folder(self, rule: Rule, name: str) -> str:
+        """Where the objects of a kind are stored. Raises InvalidInput."""
+        key = str(name).lower().rstrip(".")
+        if folder := BUILT_IN.get(key) or self._custom.get(key):
+            return folder
+        hint = similar(key, [*BUILT_IN.values(), *self._custom.values()])
+        raise mistake(rule, f"expected a built-in kind, or one that a CustomResourceDefinition adds, got {name!r}{hint}")
+
+    @cached_property
+    def _custom(self) -> dict[str, str]:
+        """A rule names a kind before its definition exists, so one run without faults looks ahead."""
+        state = self._reconciled(self.server.initial())
+        for change in self._changes:
+            state = self._reconciled(self._served(state, change)[0])
+        versions = range(FIRST_VERSION, FIRST_VERSION + len(state.log) + 1)
+        definitions = [each for at in versions for each in View(self.server, state).at(at, CUSTOM_RESOURCE_DEFINITION.folder)]
+        return _by_name([kind for each in definitions if each["status"]["conditions"] for kind in kinds_of(each)])
+
+    def _reconciled(self, state: Stored) -> Stored:
+        responses: Answers = ()
+        while sent := self._operator.request_after(responses):
+            state, response = self._served(state, sent)
+            responses = (*responses, response)
+        return state
+
+    def _served(self, state: Stored, sent: Sent) -> tuple[Any, Any]:
+        return self.server.serve(state, sent)[:2]
+
+
+class _Objects(View):
+    """The objects of a state, as a rule gets them. Each call returns new copies."""
+
+    def __init__(self, server: Api, state: Stored, folder: Callable[[str], str]) -> None:
+        super().__init__(server, state)
+        self._folder = folder
+
+    def at(self, version: int, kind: str) -> list[Object]:
+        return super().at(version, self._folder(kind))
+
+
+def properties(
+    kinds: Kinds, always: Sequence[Rule], recoverable: Sequence[Rule]
+) -> tuple[tuple[Property, ...], tuple[Recoverable, ...]]:
+    """The rules as properties. Raises InvalidInput."""
+    for field, rules in (("always", always), ("recoverable", recoverable)):
+        if not isinstance(rules, Iterable) or isinstance(rules, Iterator) or not all(map(callable, rules)):
+            raise InvalidInput(field, None, f"expected a list of functions, got {rules!r:.60}")
+    counts: Counter[str] = Counter()
+
+    def named(rule: Rule) -> tuple[str, str]:
+        name = name_of(rule)
+        counts[name] += 1
+        sentence = (getattr(rule, "func", rule).__doc__ or name.replace("_", " ")).strip().partition("\n")[0]
+        return name if counts[name] == 1 else f"{name}_{counts[name]}", sentence
+
+    def holds(rule: Rule, stored: Stored, *_: object) -> bool:
+        return rule(_Objects(kinds.server, stored, partial(kinds.folder, rule)))
+
+    def is_reached(rule: Rule, stored: Stored, *others: object) -> bool:
+        """What the leader undoes in the same pass is no recovery."""
+        return not any(map(is_leading, others)) and holds(rule, stored)
+
+    return (
+        tuple([Property(*named(rule), partial(holds, rule), None) for rule in always]),
+        tuple([Recoverable(*named(rule), partial(is_reached, rule), without=(LATE,)) for rule in recoverable]),
+    )

@@ -1,0 +1,84 @@
+"""How the requests of an operator's replicas and of a user interleave.
+
+`Programs` takes a whole pass in one step, or with a pause all of it up to the next write. That keeps counterexamples short, but
+hides the states in between. So a replica may also send its requests one at a time. While the leader is between two of them, the
+user may act, and the other replicas are on standby until it has ended its pass or is paused.
+
+These steps are joint events, which come last among the successors of a state: stored counterexamples hold the others' numbers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from kubeproof.conformance.explore.system import Event, JointEvent, Message, Step
+from kubeproof.conformance.systems.kubernetes.model.api import Sent
+from kubeproof.conformance.systems.kubernetes.model.operator.replica import IDLE, RECONCILE, STANDBY, Operator
+from kubeproof.conformance.systems.kubernetes.model.programs import (
+    API,
+    LATE,
+    Answered,
+    Asked,
+    Busy,
+    Component,
+    Informed,
+    Programs,
+)
+
+READ, WRITE, PAUSE = Event("read"), Event("write"), Event("pause")
+
+
+def is_leading(state: object) -> bool:
+    """Whether this is the state of a leader in the middle of a pass."""
+    return isinstance(state, Busy) and not state.is_late
+
+
+class Turns(Programs):
+    """The system. A replica in the middle of a pass is Busy, and late once it has been paused."""
+
+    def joint_events(self) -> Iterator[JointEvent]:
+        """The single requests of each replica, and its pause."""
+        for replica in self._replicas():
+            for event, costs in ((READ, None), (WRITE, None), (PAUSE, LATE)):
+                yield JointEvent(event.name, tuple([event if at == replica else None for at in range(len(self.names))]), costs)
+
+    def events(self, component: int, state: Any) -> Iterator[Event]:
+        """A leader that has sent a single request continues in that way. It crashes only after a pause."""
+        return iter(()) if is_leading(state) else super().events(component, state)
+
+    def step(self, component: int, state: Any, event: Event) -> Step | None:
+        """Send the next request if it is of this kind, pause, or take a step of `Programs`."""
+        if event == PAUSE:
+            return Step(state._replace(is_late=True), self._others(component, IDLE)) if is_leading(state) else None
+        if event not in (READ, WRITE):
+            return super().step(component, state, event)
+        if state == STANDBY:
+            return None
+        busy = Busy(IDLE, RECONCILE) if state == IDLE else state
+        sent = self._next(component, busy)
+        if sent is None or (sent.method == "GET") != (event == READ):
+            return None
+        request = Message(self.names.index(API), Asked(Component(component), sent), synchronous=True)
+        return Step(busy._replace(event=event), (request,))
+
+    def receive(self, component: int, state: Any, message: Message) -> Step | None:
+        """Stop after the response to a single request."""
+        if not isinstance(message.body, Answered) or state.event not in (READ, WRITE):
+            return super().receive(component, state, message)
+        busy = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
+        has_ended = self._next(component, busy) is None
+        news = self._others(component, IDLE if has_ended else STANDBY) if is_leading(busy) else ()
+        return Step(busy.before if has_ended else busy, news)
+
+    def _next(self, component: int, busy: Busy) -> Sent | None:
+        replica: Any = self.programs[component]
+        sent: Sent | None = replica.request_after(tuple([each.answer for each in busy.answers]))
+        return sent
+
+    def _replicas(self) -> list[int]:
+        return [component for component, program in enumerate(self.programs) if isinstance(program, Operator)]
+
+    def _others(self, leader: int, state: str) -> tuple[Message, ...]:
+        """Put the other replicas into this state. One that is paused gets there when its own pass ends."""
+        return tuple([Message(each, Informed(state), synchronous=True) for each in self._replicas() if each != leader])
