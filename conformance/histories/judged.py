@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.histories.contradictable import is_contradictable
 from kubeproof.conformance.histories.explain import Explanation, described
 from kubeproof.conformance.histories.history import NEVER, History, Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.format import Evidence, Judged, Violation
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.run.verdict import Verdict, shortened
 
 LINEARIZABLE = "linearizable"
 
 
 def judged(path: str, model: Model, history: History, limits: Limits) -> Judged:
     """Judge the history of a file."""
-    verdict, _, explanation, limit = judge(model, history, limits)
+    verdict, orders, explanation, limit = judge(model, history, limits)
+    if verdict is Verdict.HOLDS and not is_contradictable(model, orders):
+        is_completed = any(each.end != NEVER for each in history)
+        lacking = "no response that could be wrong, such as that of a read" if is_completed else "no successful operation"
+        return Judged(len(history), {}, not_judged={LINEARIZABLE: lacking})
     if explanation is None:
         return Judged(len(history), {LINEARIZABLE: verdict}, remark=limit)
     reason = f"line {explanation.stuck.line}: {shortened(explanation.reason(model))}"

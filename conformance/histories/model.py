@@ -13,6 +13,7 @@ A model of your own needs `initial` and `step`:
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, ClassVar
 
@@ -121,4 +122,6 @@ class KeyValue(CasRegister):
 
 def shown(value: Any) -> str:
     """A value as the formats of histories write it."""
+    if type(value) is str:
+        return json.dumps(value, ensure_ascii=False)
     return "nil" if value is None else str(value).lower() if isinstance(value, bool) else str(value)

@@ -31,6 +31,18 @@ class Keyword(str):
         return f":{self}"
 
 
+class Symbol(str):
+    """A symbol or a character, as it is written."""
+
+    __slots__ = ()
+
+
+class Set(tuple[Any, ...]):
+    """A set, in the order in which it is written."""
+
+    __slots__ = ()
+
+
 class Map(dict[Any, Any]):
     """A map, which may be a part of a state."""
 
@@ -99,6 +111,8 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
 
 
 def _collection(done: _Open) -> Any:
+    if done.bracket == "#{":
+        return Set(done.items)
     if done.bracket != "{":
         return tuple(done.items)
     keys = done.items[::2]
@@ -116,7 +130,7 @@ def _atom(kind: str, text: str) -> Any:
         return Keyword(text[1:])
     if (number := _NUMBER.fullmatch(text)) and len(text) < 1000:
         return float(text.rstrip("MN")) if number["rest"] else int(text.rstrip("MN"))
-    return text
+    return Symbol(text)
 
 
 def _unescaped(code: str) -> str:

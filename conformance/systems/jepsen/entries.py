@@ -11,11 +11,14 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
 from kubeproof.conformance.histories.known import MODELS, model_for
-from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.histories.model import Model, shown
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
+from kubeproof.conformance.systems.jepsen.values import exact
 
 TYPES = ("invoke", "ok", "fail", "info")
+WRITES = ("write", "put", "append", "cas")
+"""The functions whose completion repeats their arguments."""
 
 
 class Entry(NamedTuple):
@@ -95,11 +98,14 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
 # ---- operations
 
 
-def operations_of(path: str, entries: Iterable[Entry]) -> list[Operation]:
-    """The operations of all processes. Those that failed have not happened, and are left out."""
+def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False) -> list[Operation]:
+    """The operations of all processes. Those that failed have not happened, and are omitted.
+
+    A custom model gets Python's own values, and decides itself what the value of a completion means.
+    """
     found: list[Operation] = []
     pending: dict[int, tuple[Entry, int]] = {}
-    all_entries = list(entries)
+    all_entries = list(entries if is_custom else map(_with_exact_value, entries))
     is_keyed = any(_is_keyed(each) for each in all_entries)
     for position, entry in enumerate(all_entries):
         invoked = pending.pop(entry.process, None)
@@ -108,6 +114,8 @@ def operations_of(path: str, entries: Iterable[Entry]) -> list[Operation]:
             if entry.type in ("ok", "fail") and invocation.function != entry.function:
                 raise InvalidInput(path, entry.line, f"expected a completion of :{invocation.function}, got :{entry.function}")
             if entry.type == "ok":
+                if not is_custom:
+                    _require_same_arguments(path, invocation, entry, is_keyed)
                 answer = True if entry.function == "cas" else _key_and_value(path, entry, is_keyed)[1]
                 found.append(_operation(path, invocation, is_keyed, called, answer, position))
             elif entry.type != "fail":  # an invocation means that the process has died without a word
@@ -117,6 +125,35 @@ def operations_of(path: str, entries: Iterable[Entry]) -> list[Operation]:
         if entry.type == "invoke":
             pending[entry.process] = entry, position
     return found + [_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
+
+
+def _with_exact_value(entry: Entry) -> Entry:
+    """The entry with a value that is compared as in EDN. The functions within a transaction stay names."""
+    if entry.function == "txn" and isinstance(entry.value, tuple):
+        steps = ((*each[:1], *exact(each[1:])) if isinstance(each, tuple) else each for each in entry.value)
+        return entry._replace(value=tuple(steps))
+    return entry._replace(value=exact(entry.value))
+
+
+def _require_same_arguments(path: str, invocation: Entry, completion: Entry, is_keyed: bool) -> None:
+    """Raise InvalidInput if a completion names other keys or written values than its invocation. It may omit a value."""
+    (key, sent), (other_key, repeated) = (_key_and_value(path, each, is_keyed) for each in (invocation, completion))
+    if invocation.function == "txn":
+        is_same = _without_reads(sent) == _without_reads(repeated)
+    else:
+        accepted = (sent, None, exact(True)) if invocation.function == "cas" else (sent, None)
+        is_same = invocation.function not in WRITES or repeated in accepted
+    if key != other_key or not is_same:
+        expected, got = (shortened(shown(each.value)) for each in (invocation, completion))
+        problem = f":value: expected the completion of :{invocation.function} {expected} (line {invocation.line}), got {got}"
+        raise InvalidInput(path, completion.line, problem)
+
+
+def _without_reads(steps: Any) -> Any:
+    """A transaction without the values that it has read."""
+    if not isinstance(steps, tuple):
+        return steps
+    return [each[:2] if isinstance(each, tuple) and each[:1] == ("r",) else each for each in steps]
 
 
 def _is_keyed(entry: Entry) -> bool:

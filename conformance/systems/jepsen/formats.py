@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.run.format import Judged, WholeFormat
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.histories import Model
@@ -18,9 +19,13 @@ def _judge(
     read: Callable[[str, str], Iterator[Entry]], model: Model | None, path: str, blocks: Iterator[bytes], limits: Limits
 ) -> Judged:
     from kubeproof.conformance.histories.judged import judged
+    from kubeproof.conformance.histories.known import MODELS
     from kubeproof.conformance.systems.jepsen.entries import model_of, operations_of, text_of
 
-    history = operations_of(path, read(path, text_of(path, blocks)))
+    is_custom = model is not None and model not in MODELS.values()
+    history = operations_of(path, read(path, text_of(path, blocks)), is_custom=is_custom)
+    if not history:
+        raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
     return judged(path, model or model_of(path, history), history, limits)
 
 

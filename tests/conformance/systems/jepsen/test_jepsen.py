@@ -59,9 +59,54 @@ def test_histories(tmp_path: Path, text: str, format_: str, right: tuple[str, ..
         assert (result.verdict, result.property, result.details["line"]) == ("violated", "linearizable", line)
 
 
+def entries(*operations: tuple[str, str, str, str]) -> str:
+    """One operation after the other: its function, the value of its invocation, the type and the value of its completion."""
+    return "".join(
+        f"{{:process 0 :type :invoke :f :{f} :value {sent}}}\n{{:process 0 :type :{type_} :f :{f} :value {value}}}\n"
+        for f, sent, type_, value in operations
+    )
+
+
+@pytest.mark.parametrize(
+    ("written", "same", "other"),
+    [
+        ("1", "1N", "true"),
+        ("0", "0", "false"),
+        ("1", "+1", "1.0"),
+        (":a", ":a", '"a"'),
+        ('"a"', '"a"', "a"),
+        ("#{1 2}", "#{2 1}", "[1 2]"),
+        ("{:a [1]}", "{:a (1)}", "{:a [true]}"),
+    ],
+)
+def test_values_are_compared_as_in_edn(tmp_path: Path, written: str, same: str, other: str) -> None:
+    for read, verdict in ((same, "holds"), (other, "violated")):
+        assert checked(tmp_path, entries(("write", written, "ok", written), ("read", "nil", "ok", read))).verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("operations", "verdict", "message"),
+    [
+        ([("write", "1", "ok", "1"), ("write", "2", "ok", "2")], "unknown", "no response that could be wrong"),
+        ([("write", "1", "ok", "1"), ("read", "nil", "info", "nil")], "unknown", "no response that could be wrong"),
+        ([("txn", "[[:w 1 2]]", "ok", "[[:w 1 2]]")], "unknown", "no response that could be wrong"),
+        ([("cas", "[1 2]", "info", ":timeout")], "unknown", "no successful operation"),
+        ([("write", "1", "fail", "1")], "invalid", "did not fail"),
+        ([("write", "1", "ok", "1"), ("cas", "[1 2]", "ok", "[1 2]")], "holds", ""),
+    ],
+)
+def test_holds_needs_something_that_could_be_wrong(
+    tmp_path: Path, operations: list[tuple[str, str, str, str]], verdict: str, message: str
+) -> None:
+    result = checked(tmp_path, entries(*operations))
+    assert (result.verdict, message in result.message) == (verdict, True), result.message
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [
+        (entries(("write", "1", "ok", "2")), ":2: :value: expected the completion of :write 1 (line 1), got 2"),
+        (entries(("read", "[1 nil]", "ok", "[2 nil]")), ":2: :value: expected the completion of :read"),
         ("INFO jepsen.util - 0 :invoke :read nil\nINFO jepsen.util - 1 :ok :read 1\n", ":2: expected an invocation by process 1"),
         ("INFO jepsen.util - 0 :invoke :read [\n", ":1: expected ], got )"),
         ("{:process 0, :type :invoke, :f :dequeue}\n", ":1: expected operations of one of the models register, "),
