@@ -45,6 +45,8 @@ IDS = {each.id for each in PROPERTIES}
 # etcd's trace tells neither of options nor of reads nor of panics: what cannot be judged must not be said to hold.
 IDS_OF_ETCD = IDS - {"one_change_at_a_time", "reads_are_linearizable", "no_panic"}
 IDS_WITHOUT_READS = IDS - {"reads_are_linearizable"}
+# These need a membership change and a restart.
+UNTESTED = {"one_change_at_a_time", "durable_state"}
 
 
 def fields(result: Result) -> dict[str, Any]:
@@ -74,11 +76,12 @@ def test_a_run_that_holds(tmp_path: Path, lines: Any, format_: str, pack: Any, t
     assert (result["verdict"], result["property"], result["message"]) == ("holds", None, "")
     assert (result["subject"], result["format"], result["events"]) == (str(tmp_path / "input"), format_, 200)
     assert (result["line"], result["evidence"]) == (None, [])
-    assert result["properties"] == dict.fromkeys(IDS_WITHOUT_READS if format_ == "run" else IDS_OF_ETCD, "holds")
+    assert result["properties"] == dict.fromkeys((IDS_WITHOUT_READS if format_ == "run" else IDS_OF_ETCD) - UNTESTED, "holds")
+    assert result["not_judged"].keys() == IDS - result["properties"].keys()
 
 
 def test_only_what_the_source_tells_is_said_to_hold(tmp_path: Path) -> None:
-    assert fields(check_file(str(GOOD), None, Limits()))["properties"] == dict.fromkeys(IDS, "holds")
+    assert fields(check_file(str(GOOD), None, Limits()))["properties"] == dict.fromkeys(IDS - UNTESTED, "holds")
     unvalidated = HEADER.replace(b"}", b',"options":{"disable_conf_change_validation":true}}')
     without_ready = [line for line in run_lines()[1:] if b'"ready"' not in line]
     told = fields(check_bytes(tmp_path, unvalidated + b"".join(without_ready)))["properties"]
@@ -90,7 +93,8 @@ def test_a_run_that_is_violated() -> None:
     lines = BAD.read_bytes().splitlines()
     assert (result["verdict"], result["property"]) == ("violated", "durable_state")
     assert result["line"] == 1 + result["events"] == len(lines)
-    assert result["properties"] == dict.fromkeys(IDS_WITHOUT_READS, "holds") | {"durable_state": "violated"}
+    assert result["properties"] == dict.fromkeys(IDS - result["not_judged"].keys(), "holds") | {"durable_state": "violated"}
+    assert result["not_judged"]["commit_quorum"] == "no entry that a leader has committed"
     assert [item["file"] for item in result["evidence"]] == [str(BAD)] * len(result["evidence"])
     assert result["evidence"][-1]["line"] == result["line"]
     assert "expected" in result["message"]
@@ -114,7 +118,8 @@ def test_standard_input(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_facts_that_are_not_told_are_counted(tmp_path: Path) -> None:
     load = raft_events.BecomeFollower(actor="1", state=raft_events.State(term=0, commit=0))
     result = check_bytes(tmp_path, a_run(first_start("1"), load, raft_events.Ready(actor="1")))
-    assert (result.verdict, result.message) == (Verdict.HOLDS, "")
+    assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {})
+    assert result.message.startswith("no property was checked: no election; no elected leader")
     assert int(str(fields(result)["assumptions"])) > 0
 
 

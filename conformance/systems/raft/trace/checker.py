@@ -12,15 +12,9 @@ from typing import Any
 from kubeproof.conformance.systems.raft.trace import application, elections, membership, messages, replication, starts
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
+from kubeproof.conformance.systems.raft.trace.lacking import lacking_in
 from kubeproof.conformance.systems.raft.trace.node import Node
-from kubeproof.conformance.systems.raft.trace.properties import (
-    DURABLE_STATE,
-    NO_PANIC,
-    ONE_CHANGE_AT_A_TIME,
-    PROPERTIES,
-    READS_ARE_LINEARIZABLE,
-    Property,
-)
+from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, PROPERTIES, Property
 from kubeproof.conformance.systems.raft.trace.shown_state import catch_up, check, compare, compare_configuration, told
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
@@ -47,15 +41,13 @@ class RaftChecker:
         return self._cluster.assumptions
 
     def judged(self) -> list[Property]:
-        """The properties that the source shows enough for: what it never shows can neither hold nor be violated."""
-        cluster = self._cluster
-        told = {
-            ONE_CHANGE_AT_A_TIME: cluster.changes_one_at_a_time,
-            READS_ARE_LINEARIZABLE: cluster.reads_answered > 0,
-            NO_PANIC: self._tells_panics,
-            DURABLE_STATE: any(node.storage.readys for node in cluster.nodes.values()),
-        }
-        return [each for each in PROPERTIES if told.get(each, True)]
+        """The properties that the events so far could have violated."""
+        lacking = self.not_judged()
+        return [each for each in PROPERTIES if each.id not in lacking]
+
+    def not_judged(self) -> dict[str, str]:
+        """The other properties, each with what the trace lacks."""
+        return lacking_in(self._cluster, tells_panics=self._tells_panics)
 
     def take(self, line: int, event: events.Event) -> None:
         """Judge the next event, which stands on `line`. Raises Violation or CannotBeJudged, and is of no more use then."""
@@ -77,6 +69,7 @@ class RaftChecker:
                 else:
                     handler(cluster, node, event)
             elif isinstance(event, events.Start):
+                cluster.has_restart |= event.actor in cluster.nodes
                 starts.start(cluster, event)
         except Violation as violation:
             violation.line, violation.event = line, self.events
@@ -127,6 +120,7 @@ def _become_pre_candidate(cluster: Cluster, node: Node, event: events.BecomePreC
 
 def _become_candidate(cluster: Cluster, node: Node, event: events.BecomeCandidate) -> None:
     _before_becoming(cluster, node, event)
+    cluster.has_campaign = True
     elections.become_candidate(cluster, node, None if event.state is None else event.state.term)
     compare(cluster, node, event.state)
 
@@ -154,6 +148,7 @@ def _replicate(cluster: Cluster, node: Node, event: events.Replicate) -> None:
 
 def _change_conf(cluster: Cluster, node: Node, event: events.ChangeConf) -> None:
     _check_announcement(cluster, node, event)
+    cluster.has_proposed_change = True
     replication.announce_change(cluster, node, event.args)
 
 

@@ -91,6 +91,8 @@ class Cluster:
         self.applied_index = 0
         self.reads: dict[str, AskedRead] = {}
         self.reads_answered = 0
+        # What has happened at all, which tells the properties that could have been violated.
+        self.has_campaign = self.has_delivery = self.has_restart = self.has_proposed_change = False
 
     # ---- logs from before the trace
 
@@ -142,6 +144,10 @@ class Cluster:
         """The highest index that was committed in an earlier term."""
         at = bisect_left(self._committed_in, (term,))
         return self._committed_in[at - 1] if at else None
+
+    def has_commit_by_leader(self) -> bool:
+        """Whether a leader of the trace has committed an entry. Those of the bootstrap are committed without one."""
+        return any(each.term in self.reigns for each in self._committed_in)
 
     def last_committed(self) -> Evidence | None:
         """Where the last entry was committed."""

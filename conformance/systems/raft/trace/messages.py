@@ -67,6 +67,7 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
     node.handling, node.handling_line = message, cluster.line
     if kind not in _EXCHANGED:
         return
+    cluster.has_delivery = True
     if message.to != node.id:
         reason = "it receives a message that is addressed to another node"
         raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", node.id, message.to, guard=IS_ADDRESSED.get(kind))

@@ -87,7 +87,7 @@ class AnswersChecker:
     assumptions = 0
 
     def __init__(self, recording: Recording | None) -> None:
-        self.events = 0
+        self.events = self._idle_steps = 0
         if recording is not None:
             version = version_of(recording.server)
             assert version is not None
@@ -98,7 +98,11 @@ class AnswersChecker:
             self._stream = WatchedStream(self._replay.server)
 
     def judged(self) -> tuple[AnswersProperty, ...]:
-        return (SAME_ANSWERS,)
+        return () if self.not_judged() else (SAME_ANSWERS,)
+
+    def not_judged(self) -> dict[str, str]:
+        """What a recording lacks in which the recorder has only waited."""
+        return {SAME_ANSWERS.id: "no request with a response"} if self.events == self._idle_steps else {}
 
     def take(self, line: int, event: Event) -> None:
         """Judge a line. Raises OtherAnswer, CannotBeReplayed."""
@@ -124,6 +128,7 @@ class AnswersChecker:
         if mismatch is not None:
             self._replay.check_start(mismatch.step.where, mismatch.difference)
             raise OtherAnswer(mismatch.step.where, self.events, mismatch.difference, None, mismatch.step.line)
+        self._idle_steps += not event.got and not isinstance(event, recorded.Request)
         self.events += 1
 
     def _compare_step(self, step: Step, event: recorded.Step) -> Mismatch | None:
