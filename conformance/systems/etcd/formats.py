@@ -1,7 +1,8 @@
-"""What clients recorded of an etcd: report folders of its robustness tests."""
+"""What clients recorded of an etcd: Runs, report folders of its robustness tests, and the output of etcdctl."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -44,6 +45,20 @@ def _judge_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged
     return judge(read_answers(path, blocks), limits)
 
 
+_ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:')
+_TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
+
+
+def _judge_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> Judged:
+    from kubeproof.conformance.systems.etcd.members import judge_members
+
+    return judge_members(path, blocks)
+
+
+def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> Judged:
+    raise InvalidInput(path, 1, "expected the output of etcdctl endpoint with -w json, got a table, which has no revisions")
+
+
 def _is_operation(line: bytes) -> bool:
     return line.lstrip(b"{ ").startswith(b'"ClientId":')
 
@@ -55,6 +70,8 @@ def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> 
 
 FORMATS = (
     WholeFormat("etcd-report", _is_operation, _reject_operations, '"ClientId" (a part of a report, which is a folder)'),
+    WholeFormat("etcdctl", lambda line: bool(_ENDPOINT.match(line)), _judge_members, '"Endpoint" (etcdctl endpoint -w json)'),
+    WholeFormat("etcdctl", lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
     WholeFormat("etcdctl", _is_answer, _judge_answers, '"cluster_id" (output of etcdctl -w json)'),
     run_format("etcd", _judge_run),
     FolderFormat("etcd-report", _is_report, _judge_report, "client-*/operations.json (a report of etcd's robustness tests)"),

@@ -1,0 +1,134 @@
+"""Compares the members of a cluster by what `etcdctl endpoint status -w json` and `etcdctl endpoint hashkv -w json` print.
+
+etcdctl requests one member after the other, so only those that were at the same point can be compared (etcd#19701).
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator
+from typing import Any, NamedTuple
+
+import msgspec
+from msgspec import Struct, field
+
+from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+
+SAME_REVISION, SAME_HASH = "same_revision", "same_hash"
+LACKING = {
+    SAME_REVISION: "no two members with the same applied index in the output of etcdctl endpoint status",
+    SAME_HASH: "no two members with the same revision and compaction in the output of etcdctl endpoint hashkv",
+}
+_VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=[\[{])", re.MULTILINE)
+"""Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members."""
+
+
+class _Header(Struct):
+    revision: int
+    cluster_id: int | str = 0
+    member_id: int | str = 0
+
+
+class _Status(Struct):
+    header: _Header
+    applied: int = field(name="raftAppliedIndex", default=0)
+
+
+class _Hash(Struct):
+    header: _Header
+    hash: int = 0
+    compact_revision: int = 0
+    hash_revision: int = 0
+
+
+class _Item(Struct, rename={"endpoint": "Endpoint", "status": "Status", "hash": "HashKV"}):
+    endpoint: str
+    status: _Status | None = None
+    hash: _Hash | None = None
+
+
+class _Observation(NamedTuple):
+    """What a member has at a `point` of its history. All members must have the same `value` there."""
+
+    promise: str
+    cluster: int | str
+    member: Hashable
+    point: str
+    value: str
+    evidence: Evidence
+    sample: int = 0
+
+
+def judge_members(path: str, blocks: Iterator[bytes]) -> Judged:
+    """Compare the members of each cluster. Raises InvalidInput."""
+    observations = [*_observations(path, b"".join(blocks).decode(errors="replace"))]
+    groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
+    for each in observations:
+        groups[each.promise, each.cluster, each.point, each.sample].append(each)
+    properties: dict[str, Verdict] = {}
+    violations, alone = [], dict.fromkeys((each.promise, each.member) for each in observations)
+    for first, *others in groups.values():
+        if any(each.member != first.member for each in others):
+            properties.setdefault(first.promise, Verdict.HOLDS)
+            for each in (first, *others):
+                alone.pop((each.promise, each.member), None)
+        if any(each.value != first.value for each in others):
+            properties[first.promise] = Verdict.VIOLATED
+            violations.append(_divergence([first, *others]))
+    names = dict.fromkeys(str(member) for promise, member in alone if promise in properties)
+    remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
+    not_judged = {name: lacking for name, lacking in LACKING.items() if name not in properties}
+    return Judged(len(observations), properties, violations, remark=remark, not_judged=not_judged)
+
+
+def _divergence(group: list[_Observation]) -> Violation:
+    """The violation, which starts with the member whose value is the rarest."""
+    counts = Counter(each.value for each in group)
+    ordered = sorted(group, key=lambda each: counts[each.value])
+    odd, usual = ordered[0], next(each for each in reversed(ordered) if each.value != ordered[0].value)
+    reason = f"members have diverged: at {odd.point}, {odd.member} has {odd.value}, but {usual.member} has {usual.value}"
+    return Violation(odd.promise, reason, [each.evidence for each in ordered])
+
+
+def _observations(path: str, text: str) -> Iterator[_Observation]:
+    names: dict[Hashable, str] = {}
+    hashed: Counter[str] = Counter()
+    for line, item in _items(path, text):
+        response = item.status or item.hash
+        if response is None:
+            raise InvalidInput(path, line, "expected Status or HashKV with each Endpoint, got neither")
+        header = response.header
+        member = names.setdefault((header.cluster_id, header.member_id or item.endpoint), item.endpoint)
+        if isinstance(response, _Status):
+            if not response.applied:
+                raise InvalidInput(path, line, "Status.raftAppliedIndex: expected an index (etcd 3.4 or later), got none")
+            promise, point, value, sample = SAME_REVISION, f"applied index {response.applied}", f"revision {header.revision}", 0
+        else:
+            # Older servers do not say which revision they have hashed, and each call of etcdctl may have another --rev.
+            hashed[member] += 1
+            point = f"revision {response.hash_revision or header.revision} (compacted at {max(0, response.compact_revision)})"
+            promise, value, sample = SAME_HASH, f"hash {response.hash}", 0 if response.hash_revision else hashed[member]
+        evidence = Evidence(path, line, shortened(f"{member} has {value} at {point}"))
+        yield _Observation(promise, header.cluster_id, member, point, value, evidence, sample)
+
+
+def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
+    """The items of all arrays and objects, each with the line on which its value starts. etcdctl's log is skipped."""
+    decode, at, line = json.JSONDecoder().raw_decode, 0, 1
+    while found := _VALUE.search(text, at):
+        line += text.count("\n", at, found.end())
+        try:
+            value, at = decode(text, found.end())
+            items: list[Any] = value if isinstance(value, list) else [] if "level" in value else [value]
+            yield from ((line, msgspec.convert(each, _Item, strict=False)) for each in items)
+        except json.JSONDecodeError as error:
+            raise InvalidInput(path, error.lineno, f"expected the JSON of etcdctl endpoint: {error.msg}") from error
+        except msgspec.ValidationError as error:
+            raise InvalidInput(path, line, explained(str(error), _Item)) from error
+        except (ValueError, RecursionError) as error:
+            raise InvalidInput(path, line, f"expected the JSON of etcdctl endpoint: {error}") from error
+        line += text.count("\n", found.end(), at)
