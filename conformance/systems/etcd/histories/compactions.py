@@ -41,9 +41,21 @@ class Revisions(NamedTuple):
     ends: Sequence[int]
     lowest: Sequence[int]
 
-    def during(self, use: Use) -> tuple[int, int]:
+    @classmethod
+    def of(cls, answered: Sequence[Operation]) -> Revisions:
+        """The revisions by operations whose answers have one."""
+        calls = sorted((each.call, each.answer.revision - (rank(each) == WRITES)) for each in answered)
+        ends = sorted((each.end, each.answer.revision) for each in answered)
+        return cls(
+            [call for call, _ in calls],
+            [*accumulate((revision for _, revision in reversed(calls)), min)][::-1],
+            [end for end, _ in ends],
+            [*accumulate((revision for _, revision in ends), max)],
+        )
+
+    def during(self, call: int, end: int) -> tuple[int, int]:
         """The lowest and the highest revision of the store during a request."""
-        earlier, later = bisect_left(self.ends, use.call), bisect_left(self.calls, use.end + 1)
+        earlier, later = bisect_left(self.ends, call), bisect_left(self.calls, end + 1)
         return int(self.lowest[earlier - 1]) if earlier else 1, int(self.highest[later]) if later < len(self.calls) else NEVER
 
 
@@ -78,7 +90,7 @@ class Compactions(Model):
 
 def as_history(uses: Sequence[Use], revisions: Revisions) -> list[Called]:
     """The uses as the search takes them. Their processes are their numbers."""
-    requests = [_Request(use.revision, *revisions.during(use), use.answer == READ) for use in uses]
+    requests = [_Request(use.revision, *revisions.during(use.call, use.end), use.answer == READ) for use in uses]
     return [
         Called(number, request, use.answer, use.call, NO_END if use.end == NEVER else use.end)
         for number, (request, use) in enumerate(zip(requests, uses, strict=True))
@@ -99,16 +111,8 @@ def wrong_compaction(compactions: Sequence[Operation], answered: Sequence[Operat
         return None
     last = max(each.request.compact.revision for each in compactions if each.request.compact)
     reads = [each for each in answered if each.request.range and 0 < each.request.range.revision < last]
-    calls = sorted((each.call, each.answer.revision - (rank(each) == WRITES)) for each in answered)
-    ends = sorted((each.end, each.answer.revision) for each in answered)
-    revisions = Revisions(
-        [call for call, _ in calls],
-        [*accumulate((revision for _, revision in reversed(calls)), min)][::-1],
-        [end for end, _ in ends],
-        [*accumulate((revision for _, revision in ends), max)],
-    )
     judged = sorted([*compactions, *reads], key=lambda each: each.call)
-    history = as_history([_use(each) for each in judged], revisions)
+    history = as_history([_use(each) for each in judged], Revisions.of(answered))
     found = search(Compactions(), history, limits)
     if found.stuck is None:
         return None

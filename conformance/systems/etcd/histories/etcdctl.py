@@ -13,13 +13,15 @@ from msgspec import Struct, field
 
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.etcd.histories.operations import DELETE, PUT, Answer, Operation, Request, Value
+from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, PUT, Answer, Operation, Pair, Request, Value
 from kubeproof.conformance.systems.etcd.histories.order import Begin
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.watching import Event, Response, Watch, WatchRequest
+from kubeproof.conformance.systems.etcd.histories.timeline import continued, seen_by_watches
+from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch, WatchRequest
 
 Integer = int | str
 """The gateway writes integers as texts."""
+LACKING = dict.fromkeys(("watch_reliable", "revision_causal"), "no requests in the output of etcdctl")
 
 
 class _Header(Struct):
@@ -31,11 +33,14 @@ class _Pair(Struct):
     value: str = ""
     create_revision: Integer = 0
     mod_revision: Integer = 0
+    version: Integer = 0
+    lease: Integer = 0
 
 
 class _Event(Struct):
     kv: _Pair
     type: Integer = 0
+    prev_kv: _Pair | None = None
 
 
 class Line(Struct):
@@ -44,6 +49,9 @@ class Line(Struct):
     header: _Header | None = None
     watch_header: _Header | None = field(name="Header", default=None)
     kvs: list[_Pair] = []
+    prev_kv: _Pair | None = None
+    prev_kvs: list[_Pair] = []
+    endpoint: str = field(name="Endpoint", default="")
     events: list[_Event] = []
     watch_events: list[_Event] | None = field(name="Events", default=None)
     created: bool = False
@@ -63,32 +71,43 @@ def read_answers(path: str, blocks: Iterator[bytes]) -> Recording:
         if line is None:
             continue
         line = line.result or line
+        if line.endpoint:
+            raise InvalidInput(path, number, "expected the output of etcdctl endpoint in a file of its own")
         revision = _integer(path, number, (line.header or line.watch_header or _Header()).revision)
         events = [_event(path, number, each) for each in line.watch_events or line.events]
-        pairs = Response([_event(path, number, _Event(each)) for each in line.kvs], revision=revision)
+        kvs = (*line.kvs, line.prev_kv, *line.prev_kvs, *(each.prev_kv for each in line.watch_events or line.events))
+        pairs = Response([_event(path, number, _Event(each)) for each in kvs if each], revision=revision)
         if events:
             watched.append(Response(events, revision=revision))
-        elif line.watch_header is None and not line.created:
+        elif line.header is not None and not line.created:
             operations.append(Operation(Request("answer"), 2 * number, Answer(revision=revision), 2 * number + 1))
             lines[id(operations[-1])] = number
         shown.append(pairs)
         lines |= {id(item): number for item in (pairs, *watched[-1:]) if id(item) not in lines}
     begin = Begin(min((each.answer.revision for each in operations), default=1), is_shared=True)
     watches = [Watch(WatchRequest(with_prefix=True), watched)]
-    return Recording(operations, [], watches, None, False, lambda item: (path, lines[id(item)]), begin, shown=shown)
+    _restore_values(shown, watched)
+    states = continued((), seen_by_watches(watches), watches)
+    return Recording(
+        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), begin, shown=shown, lacking=LACKING
+    )
+
+
+def _restore_values(shown: list[Response], watched: list[Response]) -> None:
+    """Give the pairs without a value that of another sighting: they may come from `get --keys-only`."""
+    events = [event for each in (*shown, *watched) for event in each.events or ()]
+    values = {(each.revision, each.key): each.value for each in events if each.value.value}
+    for event in (event for each in shown for event in each.events or () if not event.value.value):
+        event.value = values.get((event.revision, event.key), event.value)
 
 
 def _event(path: str, line: int, event: _Event) -> Event:
     kv = event.kv
     changed, created = _integer(path, line, kv.mod_revision), _integer(path, line, kv.create_revision)
     is_deletion = event.type in (1, "DELETE")
-    return Event(
-        DELETE if is_deletion else PUT,
-        _text(path, line, kv.key),
-        Value(_text(path, line, kv.value)),
-        changed,
-        not is_deletion and changed == created,
-    )
+    key, value = _text(path, line, kv.key), Value(_text(path, line, kv.value))
+    pair = Pair(key, NO_VALUE, changed, _integer(path, line, kv.version), created, _integer(path, line, kv.lease))
+    return FullEvent(DELETE if is_deletion else PUT, key, value, changed, not is_deletion and changed == created, pair=pair)
 
 
 def _integer(path: str, line: int, value: Integer) -> int:

@@ -5,7 +5,7 @@ What no client of ours sends is rejected: puts that keep a value or a lease, and
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from operator import eq, gt, lt, ne
 from typing import Any
 
@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     Condition,
     Delete,
     Lease,
+    Page,
     Pair,
     Put,
     Range,
@@ -182,7 +183,9 @@ def answer_of(exchange: Exchange) -> Answer | None:
     """The answer of an exchange; None if the request was rejected, so that it has had no effect."""
     if exchange.err is not None:
         if isinstance(exchange.req, recorded.CompactionRequest):
-            return Answer(client_error=FUTURE if "future" in exchange.err.msg else COMPACTED, revision=-1)
+            for error in (FUTURE, COMPACTED):
+                if error in exchange.err.msg:
+                    return Answer(client_error=error, revision=-1)
         return None
     response = exchange.resp
     revision = 0 if response is None or response.header is None else response.header.revision
@@ -198,11 +201,16 @@ def answer_of(exchange: Exchange) -> Answer | None:
 
 
 def _read(response: recorded.RangeResponse) -> Result:
-    return Result(_pairs(response.kvs), response.count)
+    return Page(_pairs(response.kvs), response.count, more=response.more)
 
 
 def _pairs(kvs: Iterable[recorded.KeyValue]) -> list[Pair]:
-    return [Pair(kv.key, Value(kv.value), kv.mod_revision, kv.version, kv.create_revision, kv.lease) for kv in kvs]
+    return [pair_of(kv) for kv in kvs]
+
+
+def pair_of(kv: recorded.KeyValue) -> Pair:
+    """An existing key. Its creation is recorded, so a missing one must not become 0, which is not compared."""
+    return Pair(kv.key, Value(kv.value), kv.mod_revision, kv.version, kv.create_revision or -1, kv.lease)
 
 
 def forget_versions(results: Iterable[Result | None]) -> None:
@@ -220,9 +228,10 @@ def _result(request: object, response: object) -> Result:
     match request, response:
         case recorded.PutRequest(), recorded.PutResponse():
             previous = [] if response.prev_kv is None else [response.prev_kv]
-            return Result(previous=_pairs(previous) if request.prev_kv else None)
+            return Result(previous=_pairs(previous) if request.prev_kv or previous else None)
         case recorded.DeleteRangeRequest(), recorded.DeleteRangeResponse():
-            return Result(deleted=response.deleted, previous=_pairs(response.prev_kvs) if request.prev_kv else None)
+            has_previous = request.prev_kv or response.prev_kvs
+            return Result(deleted=response.deleted, previous=_pairs(response.prev_kvs) if has_previous else None)
         case recorded.RangeRequest(), recorded.RangeResponse():
             return _read(response)
         case recorded.TxnRequest(), recorded.TxnResponse():
@@ -241,3 +250,13 @@ def _txn_answer(request: recorded.TxnRequest, answer: recorded.TxnResponse) -> T
             _result(sent, given.response_put or given.response_delete_range or given.response_range or given.response_txn)
         )
     return TxnAnswer(not answer.succeeded, results)
+
+
+def inner_revisions(answer: recorded.TxnResponse) -> Iterator[tuple[int, bool]]:
+    """The revisions in the headers within a transaction, each with whether it is that of a put. etcd leaves some empty."""
+    for each in answer.responses:
+        inner = each.response_put or each.response_delete_range or each.response_range or each.response_txn
+        if inner is not None and inner.header is not None and inner.header.revision:
+            yield inner.header.revision, each.response_put is not None
+        if each.response_txn is not None:
+            yield from inner_revisions(each.response_txn)

@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from functools import partial
-from itertools import islice
+from collections.abc import Sequence
+from itertools import chain, islice
 
 from kubeproof.conformance.run.format import Evidence, Judged, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable
+from kubeproof.conformance.systems.etcd.histories.causality import keys_of_other_writers
 from kubeproof.conformance.systems.etcd.histories.describe import described
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation, explain
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import READS, SERVER, WRITES, Conflict, rank
-from kubeproof.conformance.systems.etcd.histories.promises import PROMISES, missing
+from kubeproof.conformance.systems.etcd.histories.promises import PROMISES
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
+from kubeproof.conformance.systems.etcd.histories.subjects import CAUSAL, LINEARIZABLE, SUBJECTS, Shown, lacking_in, shown_by
 from kubeproof.conformance.systems.etcd.histories.timeline import continued, seen_by_watches
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 
-LINEARIZABLE = "linearizable"
 MOST_VIOLATIONS = 1_000
 """Of each property."""
 MOST_OF_PREFIX = 1_000
@@ -39,11 +39,13 @@ def judge(recording: Recording, limits: Limits) -> Judged:
         for each in found.order
         if each.operation.client == SERVER and each.operation.request.lease_revoke
     ]
-    known = Known(recording.log or continued(found.order, seen, recording.watches), recording.unique_revisions, expired)
+    unanswered = {each.place // 2 for each in found.order if each.changes and each.operation.end == NEVER}
+    timeline = recording.log or continued(found.order, seen, recording.watches)
+    uncertain = keys_of_other_writers(recording) if found.order and timeline.guessed_between(1, NEVER) else None
+    known = Known(timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain)
     responses = sum(len(each.responses or ()) for each in recording.watches)
     events = len(recording.operations) + len(recording.stale_reads) + responses
-    lacks = partial(missing, recording=recording, known=known)
-    return judged(recording, found, explanation, known, lacks, limits)._replace(events=events)
+    return judged(recording, found, explanation, known, shown_by(recording, known), limits)._replace(events=events)
 
 
 def judged(
@@ -51,11 +53,17 @@ def judged(
     found: linearizable.Linearizability,
     explanation: Explanation | None,
     known: Known,
-    lacks: Callable[[str], str],
+    shown: Shown,
     limits: Limits,
 ) -> Judged:
-    """The verdict on each promise. `lacks` returns what the recording lacks if it shows nothing that a promise is about."""
+    """The verdict on each promise. One that nothing in the recording could have broken is not judged."""
+    is_ordered = found.verdict is Verdict.HOLDS
+    lacking = lacking_in(recording, shown, is_ordered=is_ordered)
+    # Without a legal order, causality would blame correct responses for the wrong answer of an operation.
+    skipped = {*recording.lacking, *recording.confirmed, *(() if is_ordered else (CAUSAL,))}
     properties, not_judged = {LINEARIZABLE: found.verdict}, {}
+    if is_ordered and LINEARIZABLE in lacking:
+        properties, not_judged = {}, {LINEARIZABLE: lacking[LINEARIZABLE]}
     violations, details = [], {}
     if found.conflict is not None and explanation is not None:
         violations.append(_conflict(recording, found.conflict, explanation.core))
@@ -63,11 +71,12 @@ def judged(
             "core": [_shown(recording, each) for each in explanation.core],
             "legal_prefix": [described(each) for each in explanation.prefix[-MOST_OF_PREFIX:]],
         }
-    for name, promise in PROMISES.items():
+    for name in (each for each in SUBJECTS if each != LINEARIZABLE):
         limits.check()
-        broken = [*islice(promise(recording, known), MOST_VIOLATIONS)]
-        if not broken and (reason := lacks(name)):
-            not_judged[name] = reason
+        checked = PROMISES[name](recording, known) if name in PROMISES and name not in skipped else ()
+        broken = [*islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS)]
+        if not broken and name in lacking:
+            not_judged[name] = lacking[name]
             continue
         properties[name] = Verdict.VIOLATED if broken else Verdict.HOLDS
         violations += [Violation(name, each.reason, [Evidence(*recording.place(each.item), each.reason)]) for each in broken]

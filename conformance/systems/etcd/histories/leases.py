@@ -1,15 +1,18 @@
-"""How long leases have to live, by what clients were told."""
+"""How long leases have to live, and on which terms, by what clients were told."""
 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
-from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, Delete, Request, Txn
+from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, Delete, Request
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
 CLOCK = 0.9
 """A lease may end after this part of its time, as the clock of a member may be too fast."""
+NOT_FOUND = "requested lease not found"
 
 
 class Leases:
@@ -26,7 +29,7 @@ class Leases:
         """Take a request to revoke a lease: from now on it may be gone."""
         self._revoked.add(lease)
 
-    def take(self, exchange: Exchange, asked_ms: int, now_ms: int) -> int:
+    def take(self, exchange: Exchange, request: Request, asked_ms: int, now_ms: int) -> int:
         """Take an answer. Returns how long a lease should still have lived that is said to be gone, or else 0."""
         answer = exchange.resp
         if isinstance(answer, recorded.LeaseGrantResponse) and answer.ttl > 0:
@@ -35,28 +38,71 @@ class Leases:
             self._kept[answer.id] = now_ms, until
             return 0
         match exchange:
-            case recorded.LeaseKeepAlive():
-                is_gone = answer is not None
-            case recorded.LeaseTimeToLive():
-                is_gone = exchange.resp is not None and exchange.resp.ttl < 0
+            case recorded.LeaseKeepAlive() if answer is not None:
+                suspects = [exchange.req.id]
+            case recorded.LeaseTimeToLive() if exchange.resp is not None and exchange.resp.ttl < 0:
+                suspects = [exchange.req.id]
+            case _ if exchange.err is not None and NOT_FOUND in exchange.err.msg and request.txn is not None:
+                suspects = [step.put.lease_id for step in request.txn.steps() if step.put and step.put.lease_id]
             case _:
                 return 0
-        known_ms, until = self._kept.get(exchange.req.id, (0, 0))
-        return max(0, until - now_ms) if is_gone and known_ms < asked_ms and exchange.req.id not in self._revoked else 0
+        return min((self._left_ms(each, asked_ms, now_ms) for each in suspects), default=0)
+
+    def _left_ms(self, lease: int, asked_ms: int, now_ms: int) -> int:
+        known_ms, until = self._kept.get(lease, (0, 0))
+        return max(0, until - now_ms) if known_ms < asked_ms and lease not in self._revoked else 0
+
+
+class Terms:
+    """All TTLs and keys that clients have given to leases.
+
+    Members respond to requests about a lease without consensus, so any state that it has ever had is accepted.
+    """
+
+    def __init__(self, exchanges: Iterable[tuple[Exchange, Request]]) -> None:
+        self._ttls: dict[int, set[int | None]] = {}
+        """None is the TTL of a grant without an answer. If the server chose its id, that is 0."""
+        self._keys: set[tuple[int, str]] = set()
+        for exchange, request in exchanges:
+            if isinstance(exchange, recorded.LeaseGrant) and exchange.err is None and request.lease_grant:
+                self._ttls.setdefault(request.lease_grant.lease_id, set()).add(exchange.resp.ttl if exchange.resp else None)
+            if request.txn is not None:
+                self._keys.update((step.put.lease_id, step.put.key) for step in request.txn.steps() if step.put)
+
+    def problem(self, exchange: Exchange) -> str:
+        """Why a response cannot be about the leases of the clients; empty if it can."""
+        wanted, shown = (getattr(each, "id", None) for each in (exchange.req, exchange.resp))
+        if shown not in (None, wanted) and (wanted or not isinstance(exchange, recorded.LeaseGrant)):
+            return f"the response is about lease {shown}, the request about {wanted}"
+        match exchange:
+            case recorded.LeaseGrant(resp=recorded.LeaseGrantResponse() as grant) if grant.ttl < max(1, exchange.req.ttl):
+                return f"lease {grant.id} is granted with a TTL of {grant.ttl} s, but {exchange.req.ttl} s were requested"
+            case recorded.LeaseKeepAlive(resp=recorded.LeaseGrantResponse() as renewal) if renewal.ttl:
+                return self._wrong_ttl(renewal.id, renewal.ttl)
+            case recorded.LeaseTimeToLive(resp=recorded.LeaseTimeToLiveResponse() as state) if state.ttl > 0 or state.granted_ttl:
+                if _are_wrong(state.keys, lambda key: (state.id, key) in self._keys):
+                    return f"lease {state.id} is shown with other keys than clients have attached to it: {', '.join(state.keys)}"
+                return self._wrong_ttl(state.id, state.granted_ttl)
+            case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed):
+                if _are_wrong([each.id for each in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls):
+                    return "a lease is listed twice, or although it was never granted"
+        return ""
+
+    def _wrong_ttl(self, lease: int, ttl: int) -> str:
+        is_granted = not self._ttls.get(lease, self._ttls.get(0, set())).isdisjoint((ttl, None))
+        return "" if is_granted else f"lease {lease} is shown with a TTL of {ttl} s, which it was never granted"
+
+
+def _are_wrong(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool:
+    return len({*items}) < len(items) or not all(map(is_possible, items))
 
 
 def may_delete(request: Request, key: str) -> bool:
     """Whether a request may delete a key."""
-    return request.lease_revoke is not None or (request.txn is not None and _deletes(request.txn, key))
-
-
-def _deletes(txn: Txn, key: str) -> bool:
-    for step in (*(txn.operations_on_success or ()), *(txn.operations_on_failure or ())):
-        if step.txn is not None and _deletes(step.txn, key):
-            return True
-        if step.type == DELETE and step.delete is not None and _selects(step.delete, key):
-            return True
-    return False
+    steps = request.txn.steps() if request.txn else ()
+    return request.lease_revoke is not None or any(
+        step.type == DELETE and step.delete is not None and _selects(step.delete, key) for step in steps
+    )
 
 
 def _selects(delete: Delete, key: str) -> bool:

@@ -11,8 +11,8 @@ from kubeproof.conformance.run.format import Judged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import text_blocks
 from kubeproof.conformance.systems.etcd.histories.judge import judged
-from kubeproof.conformance.systems.etcd.histories.promises import missing_subject
 from kubeproof.conformance.systems.etcd.histories.report import files_of, has_log, has_unique_revisions
+from kubeproof.conformance.systems.etcd.histories.subjects import Shown
 
 LEAST_BYTES = 1 << 24
 """A shorter report is judged in about the time in which numba is loaded."""
@@ -35,22 +35,22 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
     if found is None:
         return None
     counts = found.counts
-    shown = {
-        "watch_bookmarkable": counts.progress,
-        "watch_resumable": counts.resumed,
-        "watch_prev_kv": counts.previous,
-        "watch_alive": 0,
-        "lease_kept": 0,
-        "serializable_revision": counts.past_reads,
-        "serializable_stale": counts.stale_reads,
-        "revision_monotone": counts.operations,
-    }
-    """How much there is that each promise is about; of others, events."""
-
-    def lacks(promise: str) -> str:
-        return "" if shown.get(promise, counts.events) else missing_subject(promise)
-
+    shown = Shown(
+        answers=counts.answered > 1,
+        succession=counts.first_end < counts.last_call,
+        events=counts.events > 0,
+        selected=counts.selected > 0,
+        followed=counts.followed > 0,
+        repeated=counts.repeated > 0,
+        resumed=counts.resumed > 0,
+        previous=counts.previous > 0,
+        progress=counts.progress > 0,
+        headers=counts.headers > 0,
+        sightings=counts.events + counts.progress + counts.stale_reads > 0,
+        past_reads=counts.past_reads > 0,
+        stale_reads=counts.stale_reads > 0,
+    )
     excerpt = excerpt_of(found, [str(path) for paths in files for path in paths], unique, limits)
     if excerpt is None:
         return None
-    return judged(*excerpt, lacks, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
+    return judged(*excerpt, shown, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)

@@ -5,7 +5,7 @@ Fields that are named in lower case there are none of that format. Only operatio
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from msgspec import Struct, field
 
@@ -125,6 +125,17 @@ class Txn(Struct, gc=False, rename="pascal"):
     operations_on_success: list[Step] | None = None
     operations_on_failure: list[Step] | None = None
 
+    def steps(self) -> Iterator[Step]:
+        """The operations of both branches, with those of nested transactions."""
+        for step in (*(self.operations_on_success or ()), *(self.operations_on_failure or ())):
+            yield from (step,) if step.txn is None else step.txn.steps()
+
+    def executed(self, answer: TxnAnswer) -> Iterator[tuple[Step, Result]]:
+        """The operations that an answer has results of, with those of nested transactions."""
+        steps = self.operations_on_failure if answer.failure else self.operations_on_success
+        for step, result in zip(steps or (), answer.results or (), strict=False):
+            yield from step.txn.executed(result.txn) if step.txn and result.txn else ((step, result),)
+
 
 class Lease(Struct, gc=False, rename="pascal"):
     """A lease that is granted or revoked. `ttl` is in nanoseconds."""
@@ -163,6 +174,12 @@ class Result(Struct, gc=False, rename={"pairs": "KVs", "count": "Count", "delete
     txn: TxnAnswer | None = None
 
 
+class Page(Result):
+    """The result of a read in etcd's API, which says whether the limit has cut it."""
+
+    more: bool = False
+
+
 class TxnAnswer(Struct, gc=False, rename="pascal"):
     """The answer to a transaction."""
 
@@ -190,3 +207,13 @@ class Operation(
     answer: Answer
     end: int
     client: int = 0
+
+    def reads(self) -> Iterator[tuple[Range, Result]]:
+        """The reads with their results, also those within a transaction."""
+        request, answer = self.request, self.answer
+        if request.range is not None and answer.range is not None:
+            yield request.range, answer.range
+        elif request.txn is not None and answer.txn is not None:
+            yield from (
+                (step.range, result) for step, result in request.txn.executed(answer.txn) if step.range and step.type == RANGE
+            )

@@ -261,17 +261,7 @@ class _Search:
 
     @cached_property
     def _shown(self) -> Evidence:
-        """What reads of the newest state show of revisions. Those of the past are judged by themselves."""
-        found: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
-        for operation in self._ordered:
-            answer = operation.answer
-            if operation.request.range is not None and operation.request.range.revision:
-                continue
-            for result in (answer.range, *((answer.txn and answer.txn.results) or ())):
-                for pair in (result and result.pairs) or ():
-                    if pair.value != NO_VALUE:  # else only keys may have been read
-                        found[pair.mod_revision][pair.key] = pair.value
-        return found
+        return shown_by_reads(self._ordered)
 
     def _commit(self, operation: Operation, changes: Changes) -> None:
         self._store.commit(operation.request, changes)
@@ -280,6 +270,17 @@ class _Search:
             self.at += 1
         else:
             self._used.add(id(operation))
+
+
+def shown_by_reads(operations: Iterable[Operation]) -> Evidence:
+    """What reads of the newest state show of revisions. Those of the past are judged by themselves."""
+    found: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
+    for operation in operations:
+        for wanted, result in operation.reads():
+            for pair in () if wanted.revision else result.pairs or ():
+                if pair.value != NO_VALUE:  # else only keys may have been read
+                    found[pair.mod_revision][pair.key] = pair.value
+    return found
 
 
 def _has(changes: Changes, wanted: Mapping[str, Value | None]) -> bool:
@@ -305,23 +306,15 @@ def check_time(ordered: Iterable[Operation]) -> None:
 
 def changed_keys(operation: Operation) -> Iterator[str]:
     """The keys that a transaction may change."""
-    if operation.request.txn is not None:
-        yield from _keys_of(operation.request.txn)
-
-
-def _keys_of(txn: Txn) -> Iterator[str]:
-    for step in (*(txn.operations_on_success or ()), *(txn.operations_on_failure or ())):
+    for step in operation.request.txn.steps() if operation.request.txn else ():
         if step.put is not None and step.type == PUT:
             yield step.put.key
         elif step.delete is not None and step.type == DELETE:
             yield step.delete.key
-        elif step.txn is not None:
-            yield from _keys_of(step.txn)
 
 
 def _deletes_range(txn: Txn | None) -> bool:
-    steps = chain(txn.operations_on_success or (), txn.operations_on_failure or ()) if txn else ()
-    return any((step.delete is not None and step.delete.end != "") or _deletes_range(step.txn) for step in steps)
+    return txn is not None and any(step.delete is not None and step.delete.end != "" for step in txn.steps())
 
 
 def by_revision(operations: Iterable[Operation]) -> list[Operation]:

@@ -164,7 +164,7 @@ class PossibleStore:
                 self._delete(operation, step.delete, result)
             elif step.txn is not None and result.txn is not None:
                 self._run(operation, step.txn, result.txn)
-            elif step.range is not None and step.type == RANGE:
+            elif step.range is not None and step.type == RANGE and not step.range.revision:
                 self.read(operation, step.range, result)
 
     def _put(self, put: Put) -> None:
@@ -223,10 +223,8 @@ def _effects(operation: Operation) -> Iterator[_Effect]:
 
 
 def _effects_of(call: int, txn: Txn) -> Iterator[_Effect]:
-    for step in (*(txn.operations_on_success or ()), *(txn.operations_on_failure or ())):
+    for step in txn.steps():
         if step.put is not None and step.type == PUT:
             yield _Effect(call, step.put.key, step.put.value, step.put.lease_id)
         elif step.delete is not None and step.type == DELETE:
             yield _Effect(call, step.delete.key, None, 0)
-        elif step.txn is not None:
-            yield from _effects_of(call, step.txn)

@@ -2,18 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import chain
 
+from kubeproof.conformance.systems.etcd.histories.causality import revision_causal
 from kubeproof.conformance.systems.etcd.histories.leases import may_delete
-from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation, Value
+from kubeproof.conformance.systems.etcd.histories.operations import (
+    ALL,
+    NEVER,
+    NO_VERSION,
+    PUT,
+    Operation,
+    Pair,
+    Range,
+    Result,
+)
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.store import Wrong, compare_read
+from kubeproof.conformance.systems.etcd.histories.store import Store, Wrong, compare_read, difference
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
-from kubeproof.conformance.systems.etcd.histories.watches import WATCH_PROMISES, Broken, Known, events_of
+from kubeproof.conformance.systems.etcd.histories.watches import WATCH_PROMISES, Broken, Known
 from kubeproof.conformance.systems.etcd.histories.watches import Promise as WatchPromise
-from kubeproof.conformance.systems.etcd.histories.watching import Response
+from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response
 
 Promise = Callable[[Recording, Known], Iterator[Broken]]
 
@@ -21,25 +31,48 @@ Promise = Callable[[Recording, Known], Iterator[Broken]]
 def serializable_revision(recording: Recording, known: Known) -> Iterator[Broken]:
     """A read at a past revision shows the state of that revision."""
     for operation in recording.operations:
-        wanted = operation.request.range
-        if wanted is not None and wanted.revision and operation.end != NEVER:
-            yield from _wrong_state(operation, known.timeline, wanted.revision)
+        for wanted, result in operation.reads():
+            if wanted.revision:
+                yield from _wrong_state(operation, wanted, result, known.timeline)
 
 
 def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
     """A read that may be stale shows a state of the store: of the revision it has asked for, or else of that in its answer."""
     for operation in recording.stale_reads:
-        if operation.end != NEVER and operation.request.range:
-            yield from _wrong_state(operation, known.timeline, operation.request.range.revision or operation.answer.revision)
+        revision = operation.answer.revision
+        for wanted, result in operation.reads():
+            yield from _wrong_state(operation, wanted, result, known.timeline)
+        if operation.request.txn and revision <= known.timeline.last and known.timeline.is_certain(revision):
+            try:  # the conditions
+                Store(revision, known.timeline.range("", ALL, revision)).changes(operation.request, operation.answer)
+            except Wrong as wrong:
+                yield Broken(operation, f"at revision {revision}, {wrong}")
 
 
-def _wrong_state(operation: Operation, timeline: Timeline, revision: int) -> Iterator[Broken]:
-    wanted, result = operation.request.range, operation.answer.range
-    if wanted is not None and result is not None and revision <= timeline.last and timeline.is_certain(revision):
+def _wrong_state(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:
+    revision = wanted.revision or operation.answer.revision
+    if revision > operation.answer.revision:
+        yield Broken(operation, f"revision {revision} is read, but the store was at {operation.answer.revision}")
+    elif revision <= min(timeline.last, timeline.ordered):
         try:
-            compare_read(wanted, timeline.range(wanted.start, wanted.end, revision), result)
+            if timeline.is_certain(revision):
+                compare_read(wanted, timeline.range(wanted.start, wanted.end, revision), result)
+            else:
+                _compare_known(wanted, result, timeline, revision)
         except Wrong as wrong:
             yield Broken(operation, f"at revision {revision}, {wrong}")
+
+
+def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> None:
+    """Compare the keys that are known whatever has happened at revisions that nothing shows. Raises Wrong."""
+    shown = {each.key: Pair(each.key, each.value, each.mod_revision, NO_VERSION) for each in result.pairs or ()}
+    is_whole = len(shown) == result.count
+    existing = [each.key for each in timeline.range(wanted.start, wanted.end, revision)] if is_whole else ()
+    for key in sorted({*shown, *existing}):
+        if timeline.is_known(key, revision) and (
+            problem := difference(timeline.pair(key, revision), shown.get(key), keys_only=wanted.keys_only)
+        ):
+            raise Wrong(problem)
 
 
 def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
@@ -56,22 +89,33 @@ def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
             yield Broken(operation, reason)
 
 
-def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
-    """No two watches show different changes of a key at one revision."""
-    seen: dict[tuple[int, str], tuple[str, Value]] = {}
+def header_revision(recording: Recording, _: Known) -> Iterator[Broken]:
+    """The revision in the header of a response is not below that of a change in it."""
     for response in chain(recording.shown, *[watch.responses or () for watch in recording.watches]):
         for event in response.events or ():
-            first = seen.setdefault((event.revision, event.key), (event.type, event.value))
-            if first[0] != event.type or not first[1].is_same(event.value):
+            if response.revision and response.revision < event.revision:
+                change = f"the change of {event.key} at revision {event.revision}"
+                yield Broken(response, f"a response with {change} has revision {response.revision} in its header")
+                break
+
+
+def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
+    """No two watches show different changes of a key at one revision."""
+    seen: dict[tuple[int, str], Event] = {}
+    for response in chain(recording.shown, *[watch.responses or () for watch in recording.watches]):
+        for event in response.events or ():
+            first = seen.setdefault((event.revision, event.key), event)
+            has_other_fields = isinstance(first, FullEvent) and isinstance(event, FullEvent) and first.pair != event.pair
+            if first.type != event.type or not first.value.is_same(event.value) or has_other_fields:
                 yield Broken(response, f"{event.key} was changed twice at revision {event.revision}")
 
 
 def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
     """An open watch shows each change within some seconds."""
     for watch in recording.awaited:
-        shown = max((each.revision for each in watch.responses or ()), default=watch.request.revision - 1)
+        shown = max((each.revision for each in watch.responses or ()), default=watch.first - 1)
         for revision, changes in known.timeline.between(shown + 1, recording.settled):
-            if missed := [key for key in changes if watch.request.selects(key)]:
+            if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(watch, f"the watch is silent since revision {shown}: {missed[0]} was changed at revision {revision}")
                 break
 
@@ -81,8 +125,6 @@ def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
 
     Where a request without an answer may have deleted the keys instead, a watch shows nothing.
     """
-    for answer, left_ms in recording.missing_leases:
-        yield Broken(answer, f"the lease is said to be gone {left_ms} ms before the end of its time")
     expired = dict(known.expired)
     for watch in recording.watches if expired else ():
         for response in watch.responses or ():
@@ -112,59 +154,12 @@ OTHER_PROMISES: tuple[Promise, ...] = (
     serializable_stale,
     revision_monotone,
     no_revision_reuse,
+    header_revision,
+    revision_causal,
 )
 
 PROMISES: dict[str, Promise] = {
     **{promise.__name__: partial(_of_watches, promise) for promise in WATCH_PROMISES},
     **{promise.__name__: promise for promise in OTHER_PROMISES},
 }
-"""By the names of properties. Of several violations, the first is reported as the main one."""
-
-
-# ---- what the promises are about
-
-Subject = tuple[str, Callable[[Recording, Known], Iterable[object]]]
-"""What a promise is about, in words and in a recording."""
-
-EVENTS: Subject = "events of watches", lambda recording, _: chain.from_iterable(map(events_of, recording.watches))
-SUBJECTS: dict[str, Subject] = {
-    "watch_bookmarkable": (
-        "progress notifications",
-        lambda recording, _: (each for watch in recording.watches for each in watch.responses or () if each.is_progress_notify),
-    ),
-    "watch_resumable": (
-        "events of watches from a revision on",
-        lambda recording, _: (each for watch in recording.watches if watch.request.revision for each in events_of(watch)),
-    ),
-    "watch_prev_kv": (
-        "previous values in events",
-        lambda recording, _: (event for watch in recording.watches for _, event in events_of(watch) if event.prev_value),
-    ),
-    "watch_alive": ("watches that were open for long enough", lambda recording, _: recording.awaited),
-    "lease_kept": (
-        "leases that have expired",
-        lambda recording, known: (lease for _, lease in known.expired if lease in recording.renewals),
-    ),
-    "serializable_revision": (
-        "reads at past revisions",
-        lambda recording, _: (each for each in recording.operations if each.request.range and each.request.range.revision),
-    ),
-    "serializable_stale": ("reads that may be stale", lambda recording, _: recording.stale_reads),
-    "revision_monotone": ("operations", lambda recording, _: recording.operations),
-    "no_revision_reuse": (
-        "events of watches",
-        lambda recording, known: chain(recording.shown, EVENTS[1](recording, known)),
-    ),
-}
-"""Other promises are about EVENTS."""
-
-
-def missing_subject(promise: str) -> str:
-    """What a recording lacks that shows nothing the promise is about."""
-    return f"no {SUBJECTS.get(promise, EVENTS)[0]}"
-
-
-def missing(promise: str, recording: Recording, known: Known) -> str:
-    """What this recording lacks if it shows nothing that the promise is about."""
-    _, found = SUBJECTS.get(promise, EVENTS)
-    return "" if any(True for _ in found(recording, known)) else missing_subject(promise)
+"""By the names of properties. The reader of Runs checks two more (`Recording.compared`)."""

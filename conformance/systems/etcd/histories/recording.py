@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.etcd.histories.operations import Operation
+from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import Begin
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
+from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 
 
@@ -27,8 +29,8 @@ class Recording(NamedTuple):
     begin: Begin = Begin()
     renewals: Mapping[int, Sequence[tuple[int, int]]] = {}
     """When each lease was granted or renewed, and until when it lives at least; both in milliseconds."""
-    missing_leases: Sequence[tuple[Operation, int]] = ()
-    """Answers that a lease does not exist, which nobody has revoked, with the milliseconds that it should still have lived."""
+    compared: Mapping[str, Sequence[Broken]] = {}
+    """The promises that the reader has compared responses with, in fields that operations lack, each with what breaks it."""
     awaited: Sequence[Watch] = ()
     """Watches that were open long enough to show all changes up to the revision `settled`."""
     settled: int = 0
@@ -36,3 +38,13 @@ class Recording(NamedTuple):
     """What cannot be judged, for people."""
     shown: Sequence[Response] = ()
     """Pairs that reads have shown, as events, where nothing else is known of the reads."""
+    received: Callable[[Response], int] = attrgetter("time")
+    """When a response arrived, by the clock of the operations; 0 if that was not recorded."""
+    headers: Sequence[Response] = ()
+    """The revisions in all other responses, which a member may have given from an old state."""
+    compacted: int = NEVER
+    """No compaction has gone beyond this revision. Servers may compact by themselves, which only a Run excludes."""
+    confirmed: Collection[str] = ()
+    """Of an excerpt: the promises that the whole history is known to keep, and that its part alone would seem to break."""
+    lacking: Mapping[str, str] = {}
+    """The promises that cannot be checked in this format, each with what the format lacks."""

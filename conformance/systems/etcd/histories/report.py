@@ -17,11 +17,12 @@ import msgspec
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explained, read_text
-from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation, Request
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.timeline import logged
 from kubeproof.conformance.systems.etcd.histories.wal import logged_requests
+from kubeproof.conformance.systems.etcd.histories.watches import events_of
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 
 Item = TypeVar("Item")
@@ -53,10 +54,16 @@ def read_report(folder: Path, limits: Limits) -> Recording:
 
     saved = _saved_log(folder)
     log = logged_requests(folder, limits) if saved is None else read_objects(str(saved), Request, limits)
+    operations, stale_reads = (of_clients(name, Operation) for name in ("operations.json", "serializable.json"))
+    watches = of_clients("watch.json", Watch)
+    for watch in watches:
+        for response, event in events_of(watch):
+            if event.type not in (PUT, DELETE):
+                raise InvalidInput(*places(response), f"Events.Type: expected {PUT} or {DELETE}, got {shortened(event.type)!r}")
     return Recording(
-        _judged(of_clients("operations.json", Operation)),
-        _judged(of_clients("serializable.json", Operation)),
-        of_clients("watch.json", Watch),
+        _judged(operations, places),
+        _judged(stale_reads, places),
+        watches,
         None if log is None else logged(log),
         has_unique_revisions(folder, limits),
         places,
@@ -78,15 +85,35 @@ def has_unique_revisions(folder: Path, limits: Limits) -> bool:
     return traffic.is_file() and any(each.expect_unique_revision for each in read_objects(str(traffic), _Traffic, limits))
 
 
-def _judged(operations: list[Operation]) -> list[Operation]:
+def _judged(operations: list[Operation], places: _Places) -> list[Operation]:
     """The operations that say something: not failed reads, nor defragmentations. Others without an answer never end."""
     found = []
     for each in operations:
         if each.answer.error:
             each.end = NEVER
         if each.request.type != "defragment" and not (each.answer.error and each.request.range):
+            if not each.answer.error and (problem := _incomplete(each)):
+                raise InvalidInput(*places(each), problem)
             found.append(each)
     return found
+
+
+def _incomplete(operation: Operation) -> str:
+    """What an answered operation lacks that every recorder writes; empty if nothing."""
+    request, answer = operation.request, operation.answer
+    if operation.end < operation.call:
+        return f"Return: expected a time from the call at {operation.call} on, got {operation.end}"
+    if request.compact is not None or (request.range is not None and answer.client_error):
+        return ""
+    if request.type == "txn" or request.txn is not None:
+        if request.txn is None or answer.txn is None:
+            return "expected Txn in both Input and Output, or an Error"
+        for step in (request.txn.operations_on_failure if answer.txn.failure else request.txn.operations_on_success) or ():
+            if (step.put if step.type == PUT else step.delete if step.type == DELETE else step.range or step.txn) is None:
+                return f"Input.Txn: expected the request of each operation, got {shortened(step.type)!r} without"
+    elif (request.type == "range" or request.range is not None) and (request.range is None or answer.range is None):
+        return "expected Range in both Input and Output, or an Error"
+    return "" if answer.revision > 0 else f"Output.Revision: expected at least 1, got {answer.revision}"
 
 
 class _Places:

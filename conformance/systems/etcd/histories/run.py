@@ -7,41 +7,27 @@ from contextlib import suppress
 from typing import Any
 
 import msgspec
-from msgspec import Struct
 
 from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
 from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.etcd.histories.exchanges import answer_of, forget_versions, request_of
-from kubeproof.conformance.systems.etcd.histories.leases import Leases
-from kubeproof.conformance.systems.etcd.histories.operations import (
-    DELETE,
-    NEVER,
-    NO_VERSION,
-    PUT,
-    Answer,
-    Operation,
-    Request,
-    Value,
-)
-from kubeproof.conformance.systems.etcd.histories.order import Begin
+from kubeproof.conformance.systems.etcd.histories.exchanges import answer_of, forget_versions, inner_revisions, request_of
+from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms
+from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request
+from kubeproof.conformance.systems.etcd.histories.order import WRITES, Begin, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.watches import events_of
-from kubeproof.conformance.systems.etcd.histories.watching import Event, Previous, Response, Watch, WatchRequest
+from kubeproof.conformance.systems.etcd.histories.refusals import compacted_until, unjustified
+from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers
+from kubeproof.conformance.systems.etcd.histories.watches import Broken
+from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
 SILENT_MS = 5_000
 """The time within which an open watch shows a change."""
-
-
-class _WatchRequest(Struct):
-    """What a watcher sends: one of these, or a request for progress."""
-
-    create_request: recorded.WatchCreateRequest | None = None
-    cancel_request: recorded.WatchCancelRequest | None = None
+OUTCOMES = ("resp", "err", "unknown")
 
 
 def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
@@ -65,21 +51,20 @@ class _Reader:
         self._path, self._begin = path, begin
         self._operations: list[Operation] = []
         self._stale: list[Operation] = []
-        self._watches: list[Watch] = []
-        self._versions: set[int] = set()
-        """Of the pairs that watches show."""
+        self._rejected: list[Operation] = []
+        """Reads that were rejected for their revision."""
+        self._headers: list[Response] = []
+        self._exchanges: list[tuple[Exchange, Request]] = []
+        self._ends: list[int] = []
+        """The line of each exchange's response."""
         self._lines: dict[int, int] = {}
         self._calls: dict[str, tuple[int, dict[str, Any]]] = {}
-        self._open: dict[str, Watch] = {}
-        self._opened: dict[int, int] = {}
-        """When each watch began, in milliseconds."""
-        self._canceled: set[int] = set()
-        """The watches that their clients have ended."""
         self._now = 0
         self._revisions: list[tuple[int, int]] = [(0, begin.revision)]
         """The time of each answer, and its revision."""
         self._leases = Leases()
-        self._missing_leases: list[tuple[Operation, int]] = []
+        self._watchers = Watchers(self._note)
+        self._compared: dict[str, list[Broken]] = {}
 
     def take_line(self, line: int, event: RunEvent) -> None:
         """Take an event. Raises InvalidInput."""
@@ -96,6 +81,8 @@ class _Reader:
         self._now = event.time_ms or self._now
         match event.action:
             case "invoke":
+                if event.actor in self._calls:
+                    raise CannotBeJudged(f"actor: expected a return of {event.actor} before its next request")
                 if args.get("op") == "LeaseRevoke" and isinstance(args.get("req"), dict):
                     self._leases.revoke(args["req"].get("ID", 0))
                 self._calls[event.actor] = line, args | {"time": self._now}
@@ -103,28 +90,13 @@ class _Reader:
                 called = self._calls.pop(event.actor, None)
                 if called is None:
                     raise CannotBeJudged(f"actor: expected a request of {event.actor} before")
+                if sum(args.get(each) is not None for each in OUTCOMES) != 1:
+                    raise CannotBeJudged("resp: expected exactly one of resp, err and unknown")
                 self._answer(event.actor, *called, line, args)
             case "watch_request":
-                request = msgspec.convert(args.get("req"), _WatchRequest)
-                if request.cancel_request is not None and event.actor in self._open:
-                    self._canceled.add(id(self._open[event.actor]))
-                create = request.create_request
-                if create is not None:
-                    self._open[event.actor] = Watch(_watch_request(create), [])
-                    self._watches.append(self._open[event.actor])
-                    self._opened[id(self._open[event.actor])] = self._now
-                    self._lines[id(self._open[event.actor])] = line
+                self._watchers.request(event.actor, args.get("req"), line, self._now)
             case "watch_response":
-                if event.actor not in self._open:
-                    raise CannotBeJudged(f"actor: expected a watch of {event.actor} before")
-                answer = msgspec.convert(args.get("resp"), recorded.WatchResponse)
-                self._versions.update(each.kv.version for each in answer.events if each.type == "PUT")
-                response = _response(answer, self._now)
-                if response is not None:
-                    self._lines[id(response)] = line
-                    responses = self._open[event.actor].responses
-                    assert responses is not None
-                    responses.append(response)
+                self._watchers.response(event.actor, args.get("resp"), line, self._now)
 
     def _answer(self, actor: str, call: int, request: dict[str, Any], end: int, answer: dict[str, Any]) -> None:
         exchange: Exchange = msgspec.convert(
@@ -132,91 +104,101 @@ class _Reader:
             Exchange,
         )
         client = int("".join(filter(str.isdigit, actor)) or 0)
-        given = answer_of(exchange) if "unknown" not in answer else Answer()
+        is_unknown = answer.get("unknown") is not None
+        given = Answer() if is_unknown else answer_of(exchange)
         asked = request_of(exchange)
-        if left_ms := self._leases.take(exchange, request["time"], self._now):
-            self._missing_leases.append((Operation(asked, call, Answer(), end, client), left_ms))
-            self._lines[id(self._missing_leases[-1][0])] = end
-        if given is None or asked.type == "lease" or ("unknown" in answer and asked.range) or _may_be_stale(asked):
+        self._exchanges.append((exchange, asked))
+        self._ends.append(end)
+        if left_ms := self._leases.take(exchange, asked, request["time"], self._now):
+            self._blame("lease_kept", end, f"the lease is said to be gone {left_ms} ms before the end of its time")
+        operation = Operation(asked, call, given or Answer(), NEVER if is_unknown else end, client)
+        is_stale = _may_be_stale(asked)
+        if given is None:
+            self._reject(operation, exchange.err.msg if exchange.err else "")
+        elif asked.type == "lease" or (asked.compact and not is_unknown):
+            header = exchange.resp and exchange.resp.header
+            self._headers.append(Response(revision=header.revision if header else 0))
+            self._note(self._headers[-1], end)
+        elif not is_unknown and given.revision < 1:
+            raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {given.revision}")
+        if given is None or asked.type == "lease" or (is_unknown and (asked.range or is_stale)):
             return
-        operation = Operation(asked, call, given, NEVER if "unknown" in answer else end, client)
-        self._lines[id(operation)] = call
+        if isinstance(exchange.resp, recorded.TxnResponse):
+            self._compare_headers(exchange.resp, operation)
+        self._note(operation, call)
         self._revisions.append((self._now, max(0, given.revision)))
-        (self._stale if asked.range and asked.range.serializable else self._operations).append(operation)
+        (self._stale if is_stale else self._operations).append(operation)
+
+    def _reject(self, operation: Operation, message: str) -> None:
+        for error in (COMPACTED, FUTURE):
+            if error in message:
+                operation.answer.client_error = error
+                self._rejected.append(operation)
+                self._note(operation, operation.end)
+
+    def _compare_headers(self, response: recorded.TxnResponse, operation: Operation) -> None:
+        """A put within a transaction has its revision. Other operations may have that from before it has written."""
+        revision = operation.answer.revision
+        for inner, is_put in inner_revisions(response):
+            self._compared.setdefault("header_revision", [])
+            if not revision - (rank(operation) == WRITES and not is_put) <= inner <= revision:
+                reason = f"a response within a transaction at revision {revision} has revision {inner} in its header"
+                self._blame("header_revision", operation.end, reason)
+
+    def _compare_terms(self) -> None:
+        if self._leases.renewals:
+            self._compared["lease_terms"] = []
+        terms = Terms(self._exchanges)
+        for (exchange, _), line in zip(self._exchanges, self._ends, strict=True):
+            if problem := terms.problem(exchange):
+                self._blame("lease_terms", line, problem)
 
     def recording(self) -> Recording:
         """All that was recorded. Requests without a return have no answer."""
-        for actor, (call, request) in self._calls.items():
-            self._answer(actor, call, request, NEVER, {"unknown": "the recording ended"})
-        self._calls.clear()
-        remark = ""
-        if self._versions == {0}:  # each pair of etcd has one
-            self._forget_versions()
+        for actor, (call, _) in [*self._calls.items()]:
+            self.take_line(call, RunEvent(action="return", actor=actor, args={"unknown": "the recording ended"}))
+        remark, watchers, is_shared = "", self._watchers, self._begin.is_shared
+        if watchers.lack_versions:
+            watchers.forget_versions()
+            for each in (*self._operations, *self._stale):
+                forget_versions((each.answer.range, *((each.answer.txn and each.answer.txn.results) or ())))
             remark = "the store has no versions of keys, so none are judged"
+        if not is_shared:  # else others grant leases and compact, too
+            self._compare_terms()
+            if self._rejected or watchers.compactions:
+                self._compared["error_justified"] = [*unjustified(self._rejected, watchers.compactions, self._operations)]
         long_ago = self._now - SILENT_MS
         return Recording(
             self._operations,
             self._stale,
-            self._watches,
+            watchers.watches,
             None,
             False,
-            self._place,
-            self._begin._replace(expiring=frozenset(self._leases.renewals)),
-            self._leases.renewals,
-            self._missing_leases,
-            [
-                watch
-                for watch in self._open.values()
-                if self._opened[id(watch)] < long_ago and id(watch) not in self._canceled and not _has_ended(watch)
-            ],
-            max((revision for time, revision in self._revisions if time < long_ago), default=0),
-            remark,
+            lambda item: (self._path, self._lines[id(item)]),
+            begin=self._begin._replace(expiring=frozenset(self._leases.renewals)),
+            renewals=self._leases.renewals,
+            compared=self._compared,
+            awaited=watchers.awaited_since(long_ago),
+            settled=max((revision for time, revision in self._revisions if time < long_ago), default=0),
+            remark=remark,
+            received=lambda response: self._lines[id(response)],
+            headers=[*self._headers, *watchers.confirmations],
+            compacted=NEVER if is_shared else compacted_until(self._operations),
         )
 
-    def _forget_versions(self) -> None:
-        for each in (*self._operations, *self._stale):
-            forget_versions((each.answer.range, *((each.answer.txn and each.answer.txn.results) or ())))
-        for watch in self._watches:
-            for _, event in events_of(watch):
-                if event.prev_value is not None:
-                    event.prev_value.version = NO_VERSION
+    def _note(self, item: Operation | Response | Watch, line: int) -> None:
+        self._lines[id(item)] = line
 
-    def _place(self, item: Operation | Response | Watch) -> tuple[str, int]:
-        return self._path, self._lines[id(item)]
-
-
-def _has_ended(watch: Watch) -> bool:
-    return any(each.error for each in watch.responses or ())
+    def _blame(self, promise: str, line: int, reason: str) -> None:
+        """Note that the response on a line breaks a promise."""
+        broken = Broken(Response(), reason)
+        self._compared.setdefault(promise, []).append(broken)
+        self._note(broken.item, line)
 
 
 def _may_be_stale(request: Request) -> bool:
-    """Whether a member answers a transaction from its own state: one that neither writes nor has a linearizable read."""
+    """Whether a member answers from its own state: a serializable read, or a transaction that has only such reads."""
     if request.txn is None:
-        return False
+        return request.range is not None and request.range.serializable
     steps = [*(request.txn.operations_on_success or ()), *(request.txn.operations_on_failure or ())]
     return all(step.range is not None and step.range.serializable for step in steps)
-
-
-def _watch_request(create: recorded.WatchCreateRequest) -> WatchRequest:
-    return WatchRequest(create.key, max(0, create.start_revision), with_prev_kv=create.prev_kv, end=create.range_end)
-
-
-def _response(response: recorded.WatchResponse, now: int) -> Response | None:
-    revision = 0 if response.header is None else response.header.revision
-    if response.created:
-        return None
-    if response.canceled:
-        return Response(error=response.cancel_reason or "canceled")
-    return Response([_event(each) for each in response.events], not response.events, revision, now)
-
-
-def _event(event: recorded.WatchEvent) -> Event:
-    kv, before = event.kv, event.prev_kv
-    return Event(
-        PUT if event.type == "PUT" else DELETE,
-        kv.key,
-        Value(kv.value),
-        kv.mod_revision,
-        event.type == "PUT" and kv.create_revision == kv.mod_revision,
-        None if before is None else Previous(Value(before.value), before.mod_revision, before.version),
-    )

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     PUT,
     Answer,
     Delete,
+    Page,
     Pair,
     Put,
     Range,
@@ -114,7 +115,7 @@ class Store:
             raise Wrong(f"the condition on {failed.key} does not hold" if failed else "all conditions of the transaction hold")
         steps = (txn.operations_on_success if failed is None else txn.operations_on_failure) or ()
         results: Sequence[Result | None] = [None] * len(steps)
-        if seen is not None and steps:
+        if seen is not None:
             results = seen.results or ()
             if len(results) != len(steps):
                 raise Wrong(f"the transaction has {len(steps)} operations, the answer {len(results)}")
@@ -125,7 +126,7 @@ class Store:
                 self._delete(step.delete, result, changes)
             elif step.txn is not None:
                 self._run(step.txn, None if result is None else result.txn, changes)
-            elif step.range is not None and result is not None:
+            elif step.range is not None and result is not None and not step.range.revision:
                 self._read(step.range, result, changes)
 
     def _put(self, put: Put, result: Result | None, changes: Changes) -> None:
@@ -185,6 +186,8 @@ def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
         raise Wrong(f"{result.count} keys are counted, but {_listed(pairs) or 'none'} existed")
     if wanted.arranged is not None:
         pairs = wanted.arranged(pairs)
+    if isinstance(result, Page) and result.more != (0 < wanted.limit < len(pairs) and not wanted.count_only):
+        raise Wrong(f"`more` is {str(result.more).lower()}, but {len(pairs)} keys matched, and the limit is {wanted.limit}")
     if wanted.limit > 0:
         pairs = pairs[: wanted.limit]
     _compare([] if wanted.count_only else pairs, result.pairs or (), keys_only=wanted.keys_only)

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, NEVER, PUT, Pair, Request, Value
-from kubeproof.conformance.systems.etcd.histories.order import Evidence, Taken
+from kubeproof.conformance.systems.etcd.histories.order import Evidence, Taken, shown_by_reads
 from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, Wrong, next_pair
 from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
@@ -27,13 +27,13 @@ class Timeline:
         watches: Iterable[Watch] = (),
     ) -> None:
         self.changes = dict(changes)
-        self._ordered = ordered
-        self._watched = [(each.request, each.first, each.last) for each in watches]
+        self.ordered = ordered
+        self._watched = [(each.request, each.first, each.last) for each in watches if not each.request.omitted]
         self._guessed = frozenset(guessed)
         self._guesses = sorted(guessed)
         self._certain = min([ordered, *(each - 1 for each in self._guesses[:1])])
         self._in_order = [*self.changes]
-        self.last = self._in_order[-1] if self._in_order else 1
+        self.last = max([1 if ordered == NEVER else ordered, *self._in_order[-1:]])
         self._revisions: defaultdict[str, list[int]] = defaultdict(list)
         self._pairs: defaultdict[str, list[Pair | None]] = defaultdict(list)
         for revision, changed in self.changes.items():
@@ -48,6 +48,10 @@ class Timeline:
             if revision not in self._guessed:
                 yield revision, self.changes[revision]
 
+    def guessed_between(self, first: int, last: int) -> Sequence[int]:
+        """The guessed revisions from the first to the last one."""
+        return self._guesses[bisect_left(self._guesses, first) : bisect_right(self._guesses, last)]
+
     def is_known(self, key: str, revision: int) -> bool:
         """Whether a key existed at a revision, and with which value, whatever has happened at the guessed revisions."""
         changed = self._revisions.get(key, [])
@@ -57,7 +61,7 @@ class Timeline:
         known = changed[at - 1] if at else 0
         if bisect_right(self._guesses, known) != bisect_right(self._guesses, revision):
             return False
-        last = max(known, self._ordered)  # until then, no other change of the key can be missing
+        last = max(known, self.ordered)  # until then, no other change of the key can be missing
         return revision <= last or any(
             first <= last + 1 and revision <= end and request.selects(key) for request, first, end in self._watched
         )
@@ -105,20 +109,22 @@ def seen_by_watches(watches: Iterable[Watch]) -> Evidence:
     return seen
 
 
-def continued(order: Iterable[Taken], seen: Evidence, watches: Sequence[Watch]) -> Timeline:
+def continued(order: Sequence[Taken], seen: Evidence, watches: Sequence[Watch]) -> Timeline:
     """The states after an order of operations, and after the later changes that watches show.
 
-    A request without an answer has its place in the order by a guess, unless watches show all that it has changed. Behind the
-    order, nothing is known of the revisions that no watch shows.
+    A request without an answer has its place in the order by a guess, unless watches or reads show all that it has changed.
+    Behind the order, nothing is known of the revisions that no watch shows.
     """
     taken = [(each.place // 2, each) for each in order if each.changes]
     found = [(revision, each.changes) for revision, each in taken]
-    guessed = {
-        revision
+    unseen = {
+        revision: keys
         for revision, each in taken
-        if each.operation.end == NEVER and not each.changes.keys() <= seen.get(revision, {}).keys()
+        if each.operation.end == NEVER and (keys := each.changes.keys() - seen.get(revision, {}))
     }
-    last = found[-1][0] if found else 1
+    read = shown_by_reads(each.operation for each in order) if unseen else {}
+    guessed = {revision for revision, keys in unseen.items() if not keys <= read.get(revision, {}).keys()}
+    last = order[-1].place // 2 if order else 1
     pairs = {key: pair for _, changes in found for key, pair in changes.items()}
     previous = last
     for revision in sorted(seen):

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.etcd.histories.operations import NO_VERSION, PUT, Operation, Pair
-from kubeproof.conformance.systems.etcd.histories.store import difference
+from msgspec.structs import replace
+
+from kubeproof.conformance.systems.etcd.histories.operations import NEVER, NO_VALUE, NO_VERSION, PUT, Operation, Pair
+from kubeproof.conformance.systems.etcd.histories.store import difference, next_pair
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
-from kubeproof.conformance.systems.etcd.histories.watching import Event, Response, Watch
+from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch
 
 
 class Broken(NamedTuple):
@@ -21,12 +23,17 @@ class Broken(NamedTuple):
 class Known(NamedTuple):
     """What the promises are judged by: the states of the store, and whether each revision has one change.
 
-    `expired` are the revisions at which a lease ended by itself, with the lease.
+    `expired` are the revisions at which a lease ended by itself, with the lease. `unanswered` are those that requests without an
+    answer have made. No compaction has gone beyond the revision `compacted`.
     """
 
     timeline: Timeline
     unique_revisions: bool
     expired: Sequence[tuple[int, int]] = ()
+    unanswered: Collection[int] = ()
+    compacted: int = NEVER
+    uncertain_keys: Collection[str] | None = None
+    """All keys that can have changed at the guessed revisions of the timeline, if they are known."""
 
 
 Promise = Callable[[Watch, Known], Iterator[Broken]]
@@ -40,10 +47,12 @@ def events_of(watch: Watch) -> Iterator[tuple[Response, Event]]:
 
 
 def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
-    """All events are about keys that the watch has selected."""
+    """All events are about keys that the watch has selected, and of types that it has not filtered out."""
     for response, event in events_of(watch):
         if not watch.request.selects(event.key):
             yield Broken(response, f"an event of {event.key}, which the watch of {watch.request.key} does not select")
+        elif event.type in watch.request.omitted:
+            yield Broken(response, f"an event of {event.key} at revision {event.revision} of a type that the watch filters out")
 
 
 def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
@@ -95,7 +104,7 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
     if watch.request.revision and first is not None:
         response, event = first
         for revision, changes in known.timeline.between(watch.request.revision, event.revision - 1):
-            if missed := [key for key in changes if watch.request.selects(key)]:
+            if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(
                     response, f"begins with revision {event.revision}, without that of {missed[0]} at revision {revision}"
                 )
@@ -121,13 +130,41 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
             changed = known.timeline.changes.get(event.revision, {})
             pair = changed.get(event.key)
             is_put = event.type == PUT
-            if event.key not in changed or is_put != (pair is not None) or (pair and not pair.value.is_same(event.value)):
+            value = NO_VALUE if pair is None else pair.value
+            if event.key not in changed or is_put != (pair is not None) or not value.is_same(event.value):
                 yield Broken(response, f"the event of {event.key} at revision {event.revision} is not what has happened")
+            elif isinstance(event, FullEvent) and (problem := _wrong_fields(event, pair, known)):
+                yield Broken(response, f"in the event at revision {event.revision}, {problem}")
     shown = {(event.revision, event.key) for _, event in events_of(watch)}
     for revision, changes in known.timeline.between(watch.first, watch.last):
-        for key in changes:
-            if watch.request.selects(key) and (revision, key) not in shown:
+        for key, pair in changes.items():
+            if watch.request.wants(key, pair) and (revision, key) not in shown:
                 yield Broken(_after(watch, revision), f"the change of {key} at revision {revision} is missing")
+    keys = known.uncertain_keys
+    if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
+        revisions = {revision for revision, _ in shown}
+        for revision in known.timeline.guessed_between(watch.first, watch.last):
+            if revision not in revisions:
+                yield Broken(
+                    _after(watch, revision), f"the change at revision {revision} is missing, whichever request has made it"
+                )
+
+
+def _wrong_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
+    """Why the version, the creation or the lease in an event is wrong; empty if they may be right."""
+    if pair is None:
+        is_bare = event.pair == Pair(event.key, mod_revision=event.revision)
+        return "" if is_bare else f"{event.key} is deleted, but shown with a version, a creation or a lease"
+    if known.timeline.is_certain(event.revision):
+        return _difference(pair, event.pair, known)
+    if event.previous is None and not event.is_create:
+        return ""
+    return difference(next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair)
+
+
+def _difference(pair: Pair, shown: Pair, known: Known) -> str:
+    """Compare all fields. Requests without an answer may differ in their lease alone, so the order may have the wrong one."""
+    return difference(replace(pair, lease=shown.lease) if pair.mod_revision in known.unanswered else pair, shown)
 
 
 def _after(watch: Watch, revision: int) -> Response:
@@ -138,16 +175,22 @@ def _after(watch: Watch, revision: int) -> Response:
 
 
 def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
-    """A previous value is that before the change. It may be missing after a compaction."""
-    if not watch.request.with_prev_kv:
-        return
+    """A previous value is that before the change. It may be missing only if its revision may have been compacted."""
     for response, event in events_of(watch):
         shown = event.prev_value
         is_known = event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1)
-        if shown is not None and is_known:
+        if shown is None:
+            if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
+                yield Broken(response, f"lacks the previous value of {event.key} at revision {event.revision}")
+        elif is_known:
             before = known.timeline.pair(event.key, event.revision - 1)
-            version = shown.version if known.timeline.is_certain(event.revision - 1) else NO_VERSION
-            if before is None or difference(before, Pair(event.key, shown.value, shown.mod_revision, version)):
+            if not known.timeline.is_certain(event.revision - 1):
+                pair = Pair(event.key, shown.value, shown.mod_revision, NO_VERSION)
+            elif isinstance(event, FullEvent) and event.previous is not None:
+                pair = event.previous
+            else:
+                pair = Pair(event.key, shown.value, shown.mod_revision, shown.version)
+            if before is None or pair.key != event.key or _difference(before, pair, known):
                 yield Broken(response, f"shows a wrong previous value of {event.key} at revision {event.revision}")
 
 

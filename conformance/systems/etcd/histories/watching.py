@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec import Struct, field
 
-from kubeproof.conformance.systems.etcd.histories.operations import ALL, NO_VALUE, PUT, Value
+from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, NO_VALUE, PUT, Pair, Value
 
 
-class WatchRequest(Struct, gc=False, rename="pascal"):
+class WatchRequest(Struct, gc=False, rename="pascal", omit_defaults=True):
     """A request for the changes of a key, or of all keys with it as prefix, from a revision on; 0 is the next one."""
 
     key: str = ""
@@ -17,12 +17,23 @@ class WatchRequest(Struct, gc=False, rename="pascal"):
     with_prev_kv: bool = field(name="WithPrevKV", default=False)
     end: str = field(name="end", default="")
     """The end of a range of keys. The robustness tests have none."""
+    omitted: tuple[str, ...] = field(name="omitted", default=())
+    """The types of events that the watch filters out. The robustness tests have no filters."""
 
     def selects(self, key: str) -> bool:
         """Whether the watch is about a key."""
         if self.end:
             return self.key <= key and (key < self.end or self.end == ALL)
         return key.startswith(self.key) if self.with_prefix else key == self.key
+
+    def wants(self, key: str, pair: Pair | None) -> bool:
+        """Whether the watch must deliver the change of a key to a pair, or its deletion."""
+        return self.selects(key) and (DELETE if pair is None else PUT) not in self.omitted
+
+    @property
+    def is_selective(self) -> bool:
+        """Whether there can be events that the watch must not deliver."""
+        return bool(self.omitted) or not (self.key <= ALL == self.end if self.end else self.with_prefix and not self.key)
 
 
 class Previous(Struct, gc=False, rename="pascal"):
@@ -44,6 +55,13 @@ class Event(Struct, gc=False, rename="pascal"):
     prev_value: Previous | None = None
 
 
+class FullEvent(Event):
+    """An event in etcd's API, which has all fields of the pair and of the previous one."""
+
+    pair: Pair = Pair()
+    previous: Pair | None = None
+
+
 class Response(Struct, gc=False, rename="pascal"):
     """A response: events, a progress notification, or an error that ends the watch."""
 
@@ -59,12 +77,16 @@ class Watch(Struct, gc=False, rename="pascal"):
 
     request: WatchRequest
     responses: list[Response] | None = None
+    created: int = field(name="created", default=0)
+    """The revision at which the server confirmed the watch. The robustness tests do not record it."""
 
     @property
     def first(self) -> int:
         """The first revision that the watch is about, as far as it shows it."""
         if self.request.revision:
             return self.request.revision
+        if self.created:
+            return self.created + 1
         for response in self.responses or ():
             if response.is_progress_notify:
                 return response.revision + 1

@@ -11,6 +11,7 @@ from kubeproof.conformance.histories import UNKNOWN
 from kubeproof.conformance.histories.frontier import search
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.histories.compactions import READ, Compactions, Revisions, Use, as_history
+from kubeproof.conformance.systems.etcd.histories.compiled.causality import is_causal
 from kubeproof.conformance.systems.etcd.histories.compiled.order import (
     ANSWERED,
     Counts,
@@ -88,11 +89,12 @@ def examine(
     twice = arrange(slots, known, first, stale, order, leases, granted)
     if not twice or (counts.compactions and not _are_compactions_right(records, known, first, counts, limits)):
         return None
-    link_events(slots, watch, order, np.zeros(counts.last + 1, np.int64))
+    counts = counts._replace(repeated=link_events(slots, watch, order, np.zeros(counts.last + 1, np.int64)))
     keys = records.texts.in_order(np.flatnonzero(is_key)) if counts.ranges else ()
     store = _store(counts, len(words), leases, granted, keys)
     doubts = Doubts(
         revisions=np.zeros(1, np.int64),
+        unrequested=np.zeros(1, np.int64),
         keys=np.zeros(len(words), np.bool_),
         reads=np.zeros(1 + counts.past_reads + counts.stale_reads, np.int64),
         stale=stale,
@@ -105,6 +107,8 @@ def examine(
         if wrong:
             break
     is_linearizable = is_linearizable and not wrong and not doubts.revisions[0]
+    if is_linearizable and (doubts.unrequested[0] or not is_causal(slots, known, stale, watch, order)):
+        return None
     seen = store
     if not is_linearizable:
         seen = _store(counts, len(words), leases, granted, keys)

@@ -34,6 +34,11 @@ class Counts(NamedTuple):
     """Those that are judged. Each is a record, as are the next two."""
     stale_reads: int
     responses: int
+    answered: int
+    """Operations whose answer has a revision."""
+    first_end: int
+    last_call: int
+    """Of these operations."""
     steps: int
     """Operations of transactions."""
     leases: int
@@ -45,6 +50,14 @@ class Counts(NamedTuple):
     events: int
     resumed: int
     """Events of watches from a revision on."""
+    selected: int
+    """Events of watches that do not select all keys."""
+    followed: int
+    """Events that follow another one of their watch."""
+    repeated: int
+    """Revisions that several watches show; `link_events` counts them."""
+    headers: int
+    """Responses with events and a revision."""
     previous: int
     """Events with the value before."""
     progress: int
@@ -109,6 +122,13 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
             request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
             counts[C.operations] += 1
             counts[C.unusual] += kind == UNUSUAL
+            if kind == ANSWERED:
+                call, end = slots[operation + OPERATION.call], slots[operation + OPERATION.end]
+                is_first = counts[C.answered] == 0
+                counts[C.answered] += 1
+                counts[C.unusual] += end < call
+                counts[C.first_end] = end if is_first else min(counts[C.first_end], end)
+                counts[C.last_call] = call if is_first else max(counts[C.last_call], call)
             counts[C.compactions] += kind == COMPACTION
             counts[C.past_reads] += slots[slots[request + REQUEST.range] + RANGE.revision] != 0
             counts[C.leases] += (slots[request + REQUEST.lease_grant] | slots[request + REQUEST.lease_revoke]) != 0
@@ -120,21 +140,26 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
         kind = kind_of(slots, known, stale)
         if kind != IGNORED:
             counts[C.stale_reads] += 1
-            counts[C.unusual] += kind != ANSWERED
+            counts[C.unusual] += kind != ANSWERED or slots[stale + OPERATION.end] < slots[stale + OPERATION.call]
             _count_range(slots, slots[slots[stale + OPERATION.request] + REQUEST.range], counts, is_key)
         stale = slots[stale]
     counts[C.last] = counts[C.last_answered]
     while watch:
-        first = slots[slots[watch + WATCH.request] + WATCH_REQUEST.revision]
-        counts[C.unusual] += first < 0
+        request, before = slots[watch + WATCH.request], counts[C.events]
+        first = slots[request + WATCH_REQUEST.revision]
+        counts[C.unusual] += first < 0 or slots[watch + WATCH.created] != 0 or slots[request + WATCH_REQUEST.end] != 0
+        is_selective = slots[request + WATCH_REQUEST.key] != 0 or not slots[request + WATCH_REQUEST.with_prefix]
         response, is_resumed = slots[watch + WATCH.responses], first != 0
         while response:
             counts[C.responses] += 1
-            counts[C.unusual] += slots[response + RESPONSE.revision] < 0
+            counts[C.unusual] += slots[response + RESPONSE.revision] < slots[response + RESPONSE.is_progress_notify]
             counts[C.progress] += slots[response + RESPONSE.is_progress_notify]
             event = slots[response + RESPONSE.events]
+            counts[C.headers] += event != 0 and slots[response + RESPONSE.revision] != 0
             while event:
+                counts[C.followed] += counts[C.events] > before
                 counts[C.events] += 1
+                counts[C.selected] += is_selective
                 counts[C.resumed] += is_resumed
                 counts[C.previous] += slots[event + EVENT.prev_value] != 0
                 is_key[slots[event + EVENT.key]] = True
@@ -152,6 +177,7 @@ def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
         step = slots[txn + field]
         while step:
             counts[C.steps] += 1
+            counts[C.unusual] += slots[slots[step + STEP.range] + RANGE.revision] != 0
             is_key[slots[slots[step + STEP.put] + PUT.key]] = is_key[slots[slots[step + STEP.delete] + DELETE.key]] = True
             _count_range(slots, slots[step + STEP.range], counts, is_key)
             step = slots[step]
@@ -189,7 +215,7 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
             else:
                 twice = min(twice, revision) if is_write else twice
                 read_at = _read_revision(slots, request, revision)
-                if not 0 < read_at <= last:
+                if not 0 < read_at <= revision:
                     return 0
                 order.first[read_at + 1] += 1
             place = 2 * revision + (not is_write)
@@ -198,9 +224,9 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
         operation = slots[operation]
     while stale:
         if kind_of(slots, known, stale) != IGNORED:
-            revision = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
-            revision = _read_revision(slots, slots[stale + OPERATION.request], revision)
-            if not 0 < revision <= last:
+            shown = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
+            revision = _read_revision(slots, slots[stale + OPERATION.request], shown)
+            if not 0 < revision <= min(shown, last):
                 return 0
             order.first[revision + 1] += 1
         stale = slots[stale]
@@ -262,17 +288,21 @@ def _link(slots: Any, known: Words, operation: int, txn: int, order: Order, coun
 
 
 @compiled
-def link_events(slots: Any, watch: int, order: Order, last: Any) -> None:
-    """Link what watches show of each revision, the first watch first. `last` has room for the last link of each revision."""
-    count = 0
+def link_events(slots: Any, watch: int, order: Order, last: Any) -> int:
+    """Link what watches show of each revision, the first watch first. `last` has room for the last link of each revision.
+
+    Returns the number of events that are the first of their watch at a revision that an earlier watch shows.
+    """
+    count = repeated = 0
     while watch:
-        response = slots[watch + WATCH.responses]
+        response, before = slots[watch + WATCH.responses], count
         while response:
             event = slots[response + RESPONSE.events]
             while event:
                 revision = slots[event + EVENT.revision]
                 count += 1
                 order.events[count, 0] = event
+                repeated += 0 < last[revision] <= before
                 if last[revision]:
                     order.events[last[revision], 1] = count
                 else:
@@ -281,6 +311,7 @@ def link_events(slots: Any, watch: int, order: Order, last: Any) -> None:
                 event = slots[event]
             response = slots[response]
         watch = slots[watch]
+    return repeated
 
 
 @compiled

@@ -40,10 +40,12 @@ class Doubts(NamedTuple):
     """What a replay could not confirm, but need not be wrong.
 
     `revisions` counts those for which it has found no request, and `keys` marks what watches show of them. `reads` are of past
-    states, with their number before them. Those that may be stale begin at the record `stale`.
+    states, with their number before them. Those that may be stale begin at the record `stale`. `unrequested` counts
+    the revisions behind the last answer for which it has found no request.
     """
 
     revisions: Any
+    unrequested: Any
     keys: Any
     reads: Any
     stale: int
@@ -62,7 +64,7 @@ def replay(
             if revision == 1 or not run(slots, words, known, store, txn, slots[answer + ANSWER.txn], revision):
                 return writer  # the first revision is that of the empty store
         elif revision > last_answered:
-            _take_events(slots, known, store, order, revision)
+            doubts.unrequested[0] += not _fill(slots, words, known, store, order, revision)
         elif revision > 1 and not _fill(slots, words, known, store, order, revision):
             doubts.revisions[0] += 1
             _take_events(slots, known, store, order, revision)
@@ -128,6 +130,7 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
         if end and slots[operation + OPERATION.call] <= latest_call:
             lease = lease_of(store, slots[end + LEASE.lease_id])
             if _are_leased(slots, known, store, order, event, lease) and end_lease(store, lease, revision):
+                order.calls[2 * revision] = slots[operation + OPERATION.call]
                 return True
     if event == 0:
         return False
@@ -145,6 +148,7 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
             is_early = slots[operation + OPERATION.call] <= latest_call
             if is_early and can_have_made(slots, words, known, store, txn, order.events, event):
                 slots[operation + OPERATION.end] = TAKEN
+                order.calls[2 * revision] = slots[operation + OPERATION.call]
                 return run(slots, words, known, store, txn, 0, revision)
             before = number
         number = following
@@ -165,7 +169,7 @@ def _are_leased(slots: Any, known: Words, store: Store, order: Order, number: in
 
 @compiled
 def _take_events(slots: Any, known: Words, store: Store, order: Order, revision: int) -> None:
-    """Take what watches show of a revision behind the last answer, whatever has made it."""
+    """Take what watches show of a revision, whatever has made it."""
     number = order.shown[revision]
     while number:
         event = order.events[number, 0]

@@ -63,14 +63,15 @@ def _doubtful(
             revision = slots[event + EVENT.revision]
             if revision < max(first, latest, progress + 1) or (one_change and revision == latest):
                 is_right = False
+            if 0 < slots[response + RESPONSE.revision] < revision:
+                is_right = False
             if revision > following:
                 missed = _missed(slots, words, store, request, following, revision, seen, number)
                 is_right, lowest = is_right and missed == 0, min(lowest, missed or lowest)
                 following = revision
             change = _change_of(store, revision, slots[event + EVENT.key])
             is_new = change != 0 and seen[change] != number and _selects(slots, words, request, slots[event + EVENT.key])
-            with_previous = slots[request + WATCH_REQUEST.with_prev_kv]
-            is_right = is_right and is_new and _is_event(slots, words, known, store, event, change, with_previous)
+            is_right = is_right and is_new and _is_event(slots, words, known, store, event, change)
             seen[change] = number
             lowest, highest, last = min(lowest, revision), max(highest, revision), max(last, revision)
             latest = revision
@@ -134,7 +135,7 @@ def _change_of(store: Store, revision: int, key: int) -> int:
 
 
 @compiled
-def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, change: int, with_previous: int) -> bool:
+def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, change: int) -> bool:
     """Whether an event shows a change as it was."""
     changes, value = store.changes, slots[event + EVENT.value]
     before, is_put = changes[change, BEFORE], slots[event + EVENT.type] != known.delete
@@ -144,7 +145,7 @@ def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, ch
         return False
     changes[change, VALUE_AT] = value  # so that all events must show the same, also where the request has only a hash
     previous = slots[event + EVENT.prev_value]
-    if not with_previous or not previous:
+    if not previous:
         return True
     is_known = changes[before, VERSION] == slots[previous + PREVIOUS.version] > 0
     is_known = is_known and changes[before, REVISION] == slots[previous + PREVIOUS.mod_revision]

@@ -12,10 +12,11 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.compiled.confirm import Examined
 from kubeproof.conformance.systems.etcd.histories.excerpt.answers import contradiction
 from kubeproof.conformance.systems.etcd.histories.excerpt.objects import Objects
-from kubeproof.conformance.systems.etcd.histories.excerpt.states import timeline, watches_about
+from kubeproof.conformance.systems.etcd.histories.excerpt.states import has_guesses, timeline, watches_about
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation
 from kubeproof.conformance.systems.etcd.histories.linearizable import Linearizability
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
+from kubeproof.conformance.systems.etcd.histories.subjects import CAUSAL
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 
@@ -32,7 +33,7 @@ class Excerpt(NamedTuple):
 def excerpt_of(found: Examined, paths: Sequence[str], unique_revisions: bool, limits: Limits) -> Excerpt | None:
     """The excerpt of a history that was recorded in some files; None if none is known to be enough."""
     objects = Objects(found, paths)
-    recording = Recording((), (), (), None, unique_revisions, objects.place)
+    recording = Recording((), (), (), None, unique_revisions, objects.place, confirmed=(CAUSAL,))
     known = Known(Timeline(()), unique_revisions)
     if not found.is_linearizable:
         wrong = None if found.low else contradiction(found, objects, limits)
@@ -51,6 +52,8 @@ def excerpt_of(found: Examined, paths: Sequence[str], unique_revisions: bool, li
     reads = objects.operations(np.sort(found.doubts.reads[1 : 1 + found.doubts.reads[0]]))
     revisions = [each.request.range.revision or each.answer.revision for each in reads if each.request.range]
     if found.low or reads:
+        if has_guesses(found):
+            return None  # what is known of them depends on all requests without an answer
         low, high = min([*revisions, found.low or revisions[0]]), max([*revisions, found.high])
         watches = watches_about(found, objects, low, high)
         shown = [event.revision for watch in watches for each in watch.responses or () for event in each.events or ()]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import pairwise
 
 import numpy as np
 
@@ -35,18 +34,17 @@ def timeline(found: Examined, objects: Objects, low: int, high: int) -> Timeline
     for change in (*np.sort(latest[latest > 0]), *range(store.first[low], store.first[high + 1])):
         key, revision = (int(each) for each in store.changes[change, [KEY, REVISION]])
         changes[revision][objects.text(key)] = objects.pair(int(change))
-    return Timeline(changes.items(), [*_guessed(found)], found.counts.last_answered)
+    return Timeline(changes.items(), ordered=found.counts.last_answered)
 
 
-def _guessed(found: Examined) -> Iterator[int]:
-    """The revisions of requests without an answer of which watches do not show all, and the first of those that nothing shows."""
-    store, last = found.store, found.counts.last_answered
-    for revision in (np.flatnonzero(found.order.writers[2 : last + 1] == 0) + 2).tolist():
+def has_guesses(found: Examined) -> bool:
+    """Whether a request without an answer has made a revision of which watches do not show all."""
+    store = found.store
+    for revision in (np.flatnonzero(found.order.writers[2 : found.counts.last_answered + 1] == 0) + 2).tolist():
         changed = store.changes[store.first[revision] : store.first[revision + 1], KEY].tolist()
         if not {*changed} <= {*_seen(found, revision)} and not _has_ended_lease(found, revision):
-            yield revision
-    seen = np.flatnonzero(np.diff(store.first)[last + 1 :]) + last + 1
-    yield from (before + 1 for before, following in pairwise((last, *seen.tolist())) if following > before + 1)
+            return True
+    return False
 
 
 def _seen(found: Examined, revision: int) -> Iterator[int]:

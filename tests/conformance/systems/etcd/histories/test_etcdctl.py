@@ -35,6 +35,10 @@ OF_GATEWAY = {"result": {"header": header(2, of_gateway=True), "events": [{"kv":
         ([OF_GATEWAY, GET], None),
         ([GET, {"header": header(1)}], "linearizable"),
         ([GET, WATCH | {"Events": [{"kv": pair("y", 2)}]}], "no_revision_reuse"),
+        ([GET, GET | {"kvs": [pair("x", 2) | {"version": 2}]}], "no_revision_reuse"),
+        ([GET, GET | {"kvs": [pair("", 2)]}], None),
+        ([GET, {"header": header(3), "prev_kv": pair("y", 2)}], "no_revision_reuse"),
+        ([GET | {"kvs": [pair("x", 3)]}], "header_revision"),
         ([WATCH, WATCH], "watch_unique"),
     ],
 )

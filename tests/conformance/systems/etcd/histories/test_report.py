@@ -85,6 +85,10 @@ def test_a_good_report(tmp_path: Path, indent: int | None) -> None:
     assert (result.verdict, result.message, result.details["format"]) == ("holds", "", "etcd-report")
     assert set(dict(result.details["properties"]).values()) == {"holds"}  # type: ignore[call-overload]
     assert result.details["not_judged"] == {
+        "watch_filter": "no events of watches that select some keys",
+        "no_revision_reuse": "no revision that two watches or reads show",
+        "lease_terms": "no responses with the TTL of a lease",
+        "error_justified": "no rejected reads or watches",
         "watch_alive": "no watches that were open for long enough",
         "lease_kept": "no leases that have expired",
     }

@@ -64,6 +64,25 @@ def expiry(ms: int) -> list[dict[str, Any]]:
             call(9, "Compact", {"revision": 2}, err=COMPACTED),
             "linearizable",
         ),
+        (call(9, "Range", {"key": "a", "revision": 1}, err=COMPACTED), "error_justified"),
+        (call(9, "Put", {"key": "a", "lease": 7}, err={"code": 5, "msg": "etcdserver: requested lease not found"}), "lease_kept"),
+        (call(9, "LeaseKeepAlive", {"ID": 7}, resp=resp(2, ID=7, TTL=11)), "lease_terms"),
+        ([watched(9, 3, events=[{"kv": KV | {"mod_revision": 3, "version": 2}}])], "revision_causal"),
+        (
+            [
+                *call(8, "Txn", {"success": [{"request_put": {"key": key}} for key in "bc"]}, unknown="timeout"),
+                *[
+                    watched(
+                        9,
+                        3,
+                        fragment=key == "b",
+                        events=[{"kv": {"key": key, "create_revision": 3, "mod_revision": 3, "version": 1}}],
+                    )
+                    for key in "bc"
+                ],
+            ],
+            None,
+        ),
         (expiry(10_100), None),
         (expiry(9_000), "lease_kept"),
         ([*call(8_000, "LeaseKeepAlive", {"ID": 7}, resp=resp(2, ID=7, TTL=10)), *expiry(12_000)], "lease_kept"),
@@ -120,6 +139,15 @@ def test_what_no_recorder_writes(tmp_path: Path, events: list[dict[str, Any]], m
     result = judged(tmp_path / "run.ndjson", [*START, *events])
     assert result.verdict == "invalid"
     assert message in result.message
+
+
+@pytest.mark.parametrize(
+    ("events", "verdict"),
+    [([], "invalid"), (START[:1], "invalid"), (START[3:4], "unknown"), (call(1, "Put", {"key": "a"}, resp=resp(2)), "unknown")],
+)
+def test_nothing_to_check(tmp_path: Path, events: list[dict[str, Any]], verdict: str) -> None:
+    result = judged(tmp_path / "run.ndjson", events)
+    assert (result.verdict, result.details["properties"]) == (verdict, {})
 
 
 def test_a_store_without_versions(tmp_path: Path) -> None:
