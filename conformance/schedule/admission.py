@@ -53,7 +53,8 @@ def _store(server: Alone, resource: str, values: Iterable[Object]) -> None:
     """Write objects to the store as they are. A request would reject their resourceVersion, and reset their status."""
     kind = kind_of(resource)
     for value in values:
-        metadata = {name: each for name, each in value["metadata"].items() if name != "resourceVersion"}
+        given = {name: each for name, each in value["metadata"].items() if each and name != "resourceVersion"}
+        metadata = {"uid": given["name"], "creationTimestamp": NOW} | given
         key = Target(kind, metadata.get("namespace", ""), metadata["name"]).key
         try:
             with suppress(storage.NotFound):

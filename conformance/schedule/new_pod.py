@@ -45,6 +45,8 @@ def find_pod(wanted: str, cluster: Sequence[Found], limits: Limits, ignored: Cou
         lists, claims = _applied(wanted, [each for each in manifest if each is not creator], cluster)
         pod = _unplaced(creator.value) if "resourceVersion" in creator.value["metadata"] else admitted(wanted, creator, lists)
         return Wanted(pod, _without(pod, lists), 1, claims)
+    if creator.kind.name == "ReplicationController" and "template" not in creator.value["spec"]:  # only here it is optional
+        raise InvalidInput(wanted, None, "spec.template: expected the template of a pod, there is none")
     own_claims, pod = first_claims(creator), first_pod(creator)
     lists, claims = _applied(wanted, [*own_claims, *manifest], cluster)
     if own_claims:  # they belong to the pod of this name

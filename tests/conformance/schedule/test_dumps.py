@@ -82,6 +82,17 @@ def test_what_cannot_be_placed_is_invalid(placed, given, message):
         placed([saved(given)], pod("web"))
 
 
+def test_objects_need_no_fields_that_only_a_server_sets(placed):
+    default = {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+    storage = new(
+        "StorageClass", "usual", "storage.k8s.io/v1", default, provisioner="x", volumeBindingMode="WaitForFirstConsumer"
+    )
+    quota = new("ResourceQuota", "many", status={"hard": {"pods": "9"}, "used": {"pods": "1"}})
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    manifest = workload("StatefulSet", volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": spec}])
+    assert placed([storage, quota], manifest).verdict is Verdict.HOLDS
+
+
 def test_no_pod_hides_another(placed):
     unnamed = pod("", "500m", nodeName="only") | {"metadata": {"generateName": "job-"}}
     assert placed([unnamed], pod("web", "500m")).verdict is Verdict.HOLDS
