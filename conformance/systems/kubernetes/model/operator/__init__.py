@@ -73,5 +73,5 @@ def _describe(operator: Operator, value: Any) -> str:
         return describe(value)
     if value.event != RECONCILE:
         return "paused before a change"
-    request = operator.request_after(tuple([each.answer for each in value.answers]))
+    request = operator.request_in(value)
     return f"{'about to' if is_leading(value) else 'paused before'} {shown(request)}"

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import Any, Protocol
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX
 from kubeproof.conformance.systems.kubernetes.model.operator.requests import checked, shown
-from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
+from kubeproof.conformance.systems.kubernetes.model.programs import API, Busy, Call, Done, Program, Work
 from kubeproof.impl.client.requests import Object
 
 
@@ -64,13 +64,19 @@ class Operator(Program):
     def observe(self, _state: str, news: str, *, can_wait: bool = True) -> str:  # noqa: ARG002
         return news
 
+    def request_in(self, busy: Busy) -> Sent | None:
+        """The next request of a pass that has started."""
+        responses: Any = tuple([each.answer for each in busy.answers])
+        return self.request_after(responses)
+
     def request_after(self, responses: Answers) -> Sent | None:
         """The request after these responses, None at the end of the pass. Raises InvalidInput."""
         if responses not in self._next:
             before = [self.request_after(responses[:count]) for count in range(len(responses))]
-            first, again = self._run(responses), self._run(responses)
-            self._require_same(before, first[: len(before)])
-            self._require_same(first, again)
+            first = self._run(responses)
+            self._require_same(before, first)
+            if first[-1] is None:  # the next pass shows what this one has left behind
+                self._require_same(first, self._run(responses))
             if first == [None]:
                 raise mistake(self.reconcile, "expected a function that calls its argument to send requests, it has sent none")
             if first[-1] and len(responses) == REQUESTS_MAX:

@@ -72,9 +72,9 @@ class Turns(Programs):
         return Step(busy.before if has_ended else busy, news)
 
     def _next(self, component: int, busy: Busy) -> Sent | None:
-        replica: Any = self.programs[component]
-        sent: Sent | None = replica.request_after(tuple([each.answer for each in busy.answers]))
-        return sent
+        replica = self.programs[component]
+        assert isinstance(replica, Operator)
+        return replica.request_in(busy)
 
     def _replicas(self) -> list[int]:
         return [component for component, program in enumerate(self.programs) if isinstance(program, Operator)]
