@@ -67,6 +67,9 @@ def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, clust
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
         return _verify_shipped(20 if quick else 200, limits, cluster, report)
+    for node in project.nodes:
+        if not node.scenarios:
+            click.echo(f"{FILE}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
     found = [*subjects(project, folder)]
     if not found:
         raise click.ClickException(f"{FILE}: {TABLE} names nothing to check")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import tomllib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Annotated, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
@@ -21,7 +21,7 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
     """An implementation of Raft, and the scenarios in which it is explored."""
 
     command: str
-    scenarios: Annotated[list[str], msgspec.Meta(min_length=1)]
+    scenarios: list[str]
 
 
 class Project(msgspec.Struct, forbid_unknown_fields=True):

@@ -115,13 +115,21 @@ def test_verify_applies_requirements_to_resumed_results(tmp_path: Path, lacking:
         'check = ["*.log"]',
         'check = ["/missing/*.log"]',
         'check = ["**.log"]',
-        f'check = ["{TRACE}"]\nnodes = [{{command = "a", scenarios = []}}]',
+        'nodes = [{command = "a", scenarios = []}]',
     ],
     ids=range(6),
 )
 def test_verify_of_nothing_is_invalid(tmp_path: Path, table: str) -> None:
     (tmp_path / "pyproject.toml").write_text(f"[tool.kubeproof]\n{table}\n")
     assert results("verify", folder=tmp_path)[0] == 3
+
+
+def test_verify_names_a_node_without_scenarios(tmp_path: Path) -> None:
+    (tmp_path / "pyproject.toml").write_text(
+        f'[tool.kubeproof]\ncheck = ["{TRACE}"]\nnodes = [{{command = "a", scenarios = []}}]'
+    )
+    done = commands.run(["verify"], tmp_path)
+    assert (done.returncode, done.stderr) == (0, "pyproject.toml: the node 'a' is not checked, as it has no scenarios\n")
 
 
 def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
