@@ -62,8 +62,7 @@ class Recording:
         if not self.elections:
             why = f"no leader was elected in {self.events} events (raise --events)"
             return {each.id: why for each in properties.PROPERTIES if each not in WITHOUT_LEADER}
-        judged = self._checker.judged()
-        return {each.id: "no event of the Run is about it" for each in properties.PROPERTIES if each not in judged}
+        return self._checker.not_judged()
 
     def counts(self) -> dict[str, object]:
         """Details of a result: the number of events and of elections won, and the highest applied index."""
