@@ -6,40 +6,45 @@ from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.etcd.histories.compactions import Revisions
 from kubeproof.conformance.systems.etcd.histories.leases import may_delete
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation, Put
-from kubeproof.conformance.systems.etcd.histories.order import WRITES, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.watches import Broken, Known, events_of
 from kubeproof.conformance.systems.etcd.histories.watching import Event, Response
 
 
-def revision_causal(recording: Recording, _: Known) -> Iterator[Broken]:
+def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
     """No response shows a revision before the store can have reached it, nor a change before a client has requested it.
 
     Members show only what is committed, so an operation that is called afterwards finds the store at that revision or later.
     """
-    answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
-    unanswered = [each for each in recording.operations if each.end == NEVER]
-    last = max((each.answer.revision for each in answered), default=recording.begin.revision)
-    revisions = Revisions.of(answered)
-    made = sorted(each.answer.revision for each in answered if rank(each) == WRITES)
-    other_calls = _calls_of_other_writers(recording)
-    logged = recording.log.last if recording.log else 0
+    made, calls, reached = [], [-NEVER], [0]  # until each of the calls, the store has at most reached this revision
+    for place, call, operation, changes in known.order:
+        if operation.end != NEVER and not operation.request.compact:
+            is_write = bool(changes and operation.request.txn)
+            if is_write:
+                made.append(place // 2)
+            if call > calls[-1]:
+                calls.append(call)
+                reached.append(place // 2 - is_write)
+    reached.append(NEVER)
+    last = known.order[-1].place // 2 if known.order else recording.begin.revision
+    other_calls, logged = _calls_of_other_writers(recording), recording.log.last if recording.log else 0
     for item, revision, time in _sightings(recording):
-        highest = revisions.during(time, time)[1]
+        if time == NEVER and revision <= last:
+            continue  # the order has a request for each of its revisions
+        highest = reached[bisect_right(calls, time)]
         unmade = revision - recording.begin.revision - bisect_right(made, revision)
         if revision > highest:
             yield Broken(item, f"revision {revision} is shown at a time when the store can have reached only {highest}")
         elif unmade > bisect_right(other_calls, time) and not recording.begin.is_shared and not last < revision <= logged:
             yield Broken(item, f"revision {revision} is shown before clients have sent enough writes to reach it")
-    yield from _unrequested(recording, {*made}, unanswered, last if recording.log else NEVER)
+    yield from _unrequested(recording, {*made}, last if recording.log else NEVER)
 
 
 def _calls_of_other_writers(recording: Recording) -> list[int]:
     """The calls of all that may have made a revision without saying so. A lease that is not revoked may expire at any time."""
-    requests = [each for each in recording.operations if not each.request.compact]
+    requests = [each for each in recording.operations if (each.end == NEVER or not each.request.txn) and not each.request.compact]
     granted = Counter(each.request.lease_grant.lease_id for each in requests if each.request.lease_grant)
     revoked = Counter(each.request.lease_revoke.lease_id for each in requests if each.request.lease_revoke and each.end != NEVER)
     expiries = [0 for lease in (granted - revoked).elements() if lease in recording.begin.expiring]
@@ -69,7 +74,7 @@ def _sightings(recording: Recording) -> Iterator[tuple[Operation | Response, int
             yield response, revision, recording.received(response) or NEVER
 
 
-def _unrequested(recording: Recording, made: set[int], unanswered: Sequence[Operation], last: int) -> Iterator[Broken]:
+def _unrequested(recording: Recording, made: set[int], last: int) -> Iterator[Broken]:
     """The events up to a revision that no answered write has `made`, and that no other request can have made in time."""
     first: dict[tuple[int, str], tuple[int, Response, Event]] = {}
     for watch in recording.watches:
@@ -80,6 +85,7 @@ def _unrequested(recording: Recording, made: set[int], unanswered: Sequence[Oper
                     first[change] = time, response, event
     if not first:
         return
+    unanswered = [each for each in recording.operations if each.end == NEVER]
     puts: defaultdict[str, list[tuple[int, Put]]] = defaultdict(list)
     for call, put in _puts(unanswered):
         puts[put.key].append((call, put))

@@ -42,7 +42,7 @@ def judge(recording: Recording, limits: Limits) -> Judged:
     unanswered = {each.place // 2 for each in found.order if each.changes and each.operation.end == NEVER}
     timeline = recording.log or continued(found.order, seen, recording.watches)
     uncertain = keys_of_other_writers(recording) if found.order and timeline.guessed_between(1, NEVER) else None
-    known = Known(timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain)
+    known = Known(timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain, found.order)
     responses = sum(len(each.responses or ()) for each in recording.watches)
     events = len(recording.operations) + len(recording.stale_reads) + responses
     return judged(recording, found, explanation, known, shown_by(recording, known), limits)._replace(events=events)
@@ -59,8 +59,10 @@ def judged(
     """The verdict on each promise. One that nothing in the recording could have broken is not judged."""
     is_ordered = found.verdict is Verdict.HOLDS
     lacking = lacking_in(recording, shown, is_ordered=is_ordered)
-    # Without a legal order, causality would blame correct responses for the wrong answer of an operation.
-    skipped = {*recording.lacking, *recording.confirmed, *(() if is_ordered else (CAUSAL,))}
+    # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong answer.
+    skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
+    if not shown.past_reads:
+        skipped.add("serializable_revision")
     properties, not_judged = {LINEARIZABLE: found.verdict}, {}
     if is_ordered and LINEARIZABLE in lacking:
         properties, not_judged = {}, {LINEARIZABLE: lacking[LINEARIZABLE]}
@@ -89,7 +91,8 @@ def _require_beginning(recording: Recording) -> None:
     answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
     unknown = len(recording.operations) - len(answered)
     if answered and not recording.begin.is_shared:
-        first = min(answered, key=lambda each: (each.answer.revision, rank(each)))
+        lowest = min(each.answer.revision for each in answered)
+        first = min((each for each in answered if each.answer.revision == lowest), key=rank)
         if first.answer.revision - (rank(first) != READS) > recording.begin.revision + unknown:
             path, line = recording.place(first)
             raise InvalidInput(path, line, f"expected a recording of a new store, its first revision is {first.answer.revision}")

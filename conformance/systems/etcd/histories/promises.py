@@ -105,6 +105,8 @@ def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
     for response in chain(recording.shown, *[watch.responses or () for watch in recording.watches]):
         for event in response.events or ():
             first = seen.setdefault((event.revision, event.key), event)
+            if first is event:
+                continue
             has_other_fields = isinstance(first, FullEvent) and isinstance(event, FullEvent) and first.pair != event.pair
             if first.type != event.type or not first.value.is_same(event.value) or has_other_fields:
                 yield Broken(response, f"{event.key} was changed twice at revision {event.revision}")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.etcd.histories.operations import NEVER
+from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 from kubeproof.conformance.systems.etcd.histories.watching import Response
@@ -79,7 +79,7 @@ def shown_by(recording: Recording, known: Known) -> Shown:
         progress=progress,
         headers=any(each.revision and each.events for each in (*responses, *recording.shown)),
         sightings=bool(requests or progress or recording.stale_reads),
-        past_reads=any(wanted.revision for each in answered for wanted, _ in each.reads()),
+        past_reads=any(map(_reads_past, answered)),
         stale_reads=bool(recording.stale_reads),
         awaited=any(next(known.timeline.between(each.first, recording.settled), None) for each in recording.awaited),
         expired=any(lease in recording.renewals for _, lease in known.expired),
@@ -92,6 +92,17 @@ def lacking_in(recording: Recording, shown: Shown, *, is_ordered: bool) -> dict[
     absent = {name: f"no {subject}" for name, (field, subject) in SUBJECTS.items() if not getattr(shown, field)}
     lacking = dict.fromkeys(needy, "no legal order of the operations") | absent | dict(recording.lacking)
     return {name: reason for name, reason in lacking.items() if name not in recording.compared}
+
+
+def _reads_past(operation: Operation) -> bool:
+    request = operation.request
+    if request.txn is None:
+        return bool(request.range and request.range.revision)
+    for steps in (request.txn.operations_on_success, request.txn.operations_on_failure):
+        for step in steps or ():
+            if step.txn or (step.range and step.range.revision):  # few have one, and this is faster than their results
+                return any(wanted.revision for wanted, _ in operation.reads())
+    return False
 
 
 def _overlap(sources: Iterable[Iterable[Response]]) -> bool:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, NO_VALUE, NO_VERSION, PUT, Operation, Pair
+from kubeproof.conformance.systems.etcd.histories.order import Taken
 from kubeproof.conformance.systems.etcd.histories.store import difference, next_pair
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch
@@ -34,6 +35,7 @@ class Known(NamedTuple):
     compacted: int = NEVER
     uncertain_keys: Collection[str] | None = None
     """All keys that can have changed at the guessed revisions of the timeline, if they are known."""
+    order: Sequence[Taken] = ()
 
 
 Promise = Callable[[Watch, Known], Iterator[Broken]]
@@ -138,7 +140,7 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
     shown = {(event.revision, event.key) for _, event in events_of(watch)}
     for revision, changes in known.timeline.between(watch.first, watch.last):
         for key, pair in changes.items():
-            if watch.request.wants(key, pair) and (revision, key) not in shown:
+            if (revision, key) not in shown and watch.request.wants(key, pair):
                 yield Broken(_after(watch, revision), f"the change of {key} at revision {revision} is missing")
     keys = known.uncertain_keys
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
@@ -178,11 +180,10 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
     """A previous value is that before the change. It may be missing only if its revision may have been compacted."""
     for response, event in events_of(watch):
         shown = event.prev_value
-        is_known = event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1)
         if shown is None:
             if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
                 yield Broken(response, f"lacks the previous value of {event.key} at revision {event.revision}")
-        elif is_known:
+        elif event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
             before = known.timeline.pair(event.key, event.revision - 1)
             if not known.timeline.is_certain(event.revision - 1):
                 pair = Pair(event.key, shown.value, shown.mod_revision, NO_VERSION)

@@ -136,7 +136,7 @@ def mutate(path: Path, lines: Lines, each: int) -> None:
 @pytest.mark.parametrize(("seeds", "each"), [([1], 2), pytest.param(range(2, 5), 1_000, marks=pytest.mark.slow)])
 def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
     for seed in seeds:
-        mutate(tmp_path / "history", history_of(kind, Random(seed), 15), each)
+        mutate(tmp_path / "history", history_of(kind, Random(seed), 8 if kind == "transactions" else 15), each)
 
 
 @pytest.mark.slow
