@@ -52,7 +52,8 @@ def judge(exploration: Graph, limits: Limits) -> dict[str, bool]:
         if (lasso := never(exploration, certain)) is not None:
             raise NotReached(certain, lasso)
     applies: dict[str, bool] = {}
-    for each in (*exploration.model.recoverable, *exploration.model.eventually):
+    goals: list[Recoverable | Eventually] = [*exploration.model.recoverable, *exploration.model.eventually]
+    for each in goals:
         states = ([exploration.steps.ids.states[local] for local in row] for row in _rows(exploration))
         applies[each.id] = applies.get(each.id, True) and any(results(each.id, each.when, [one])[0] for one in states)
     return applies

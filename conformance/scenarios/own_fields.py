@@ -59,7 +59,8 @@ def _properties(model: Model) -> Iterator[str]:
             yield _wrong(f"{each.id}: components", "how many local states it is given: 1, 2, or None for all", each.components)
         if not callable(each.holds):
             yield _wrong(f"{each.id}: holds", "a function", each.holds)
-    for goal in (*model.recoverable, *model.eventually):
+    goals: list[Recoverable | Eventually] = [*model.recoverable, *model.eventually]
+    for goal in goals:
         if not callable(goal.goal) or not callable(goal.when):
             yield _wrong(goal.id, "functions as goal and when", (goal.goal, goal.when))
     if model.may_end is not None and not callable(model.may_end):

@@ -247,7 +247,7 @@ def joint_steps(world: World, row: Any, event: Any, steps: StepTable, batch: Bat
 @compiled
 def take_chain(
     world: World, row: Any, place: int, left: int, steps: StepTable, asks: Asks, batch: Batch, entry: int, length: int
-) -> int:
+) -> Any:
     """Take the first steps of `batch.chain[entry]` together, then those for the synchronous messages that are sent.
 
     The message at `place` is consumed (-1: none). Builds the row, and returns REACHED if it is a successor.
