@@ -79,7 +79,7 @@ def _unrequested(recording: Recording, made: set[int], last: int) -> Iterator[Br
     first: dict[tuple[int, str], tuple[int, Response, Event]] = {}
     for watch in recording.watches:
         for response, event in events_of(watch):
-            if event.revision not in made and event.revision <= last:
+            if event.revision not in made and recording.begin.revision < event.revision <= last:
                 time, change = recording.received(response) or NEVER, (event.revision, event.key)
                 if change not in first or time < first[change][0]:
                     first[change] = time, response, event

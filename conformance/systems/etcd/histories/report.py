@@ -109,7 +109,7 @@ def _incomplete(operation: Operation) -> str:
         if request.txn is None or answer.txn is None:
             return "expected Txn in both Input and Output, or an Error"
         for step in (request.txn.operations_on_failure if answer.txn.failure else request.txn.operations_on_success) or ():
-            if (step.put if step.type == PUT else step.delete if step.type == DELETE else step.range or step.txn) is None:
+            if not (step.put or step.delete or step.range or step.txn):
                 return f"Input.Txn: expected the request of each operation, got {shortened(step.type)!r} without"
     elif (request.type == "range" or request.range is not None) and (request.range is None or answer.range is None):
         return "expected Range in both Input and Output, or an Error"

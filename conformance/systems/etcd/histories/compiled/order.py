@@ -177,6 +177,7 @@ def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
         step = slots[txn + field]
         while step:
             counts[C.steps] += 1
+            counts[C.unusual] += (slots[step + STEP.put] | slots[step + STEP.delete] | slots[step + STEP.range]) == 0
             counts[C.unusual] += slots[slots[step + STEP.range] + RANGE.revision] != 0
             is_key[slots[slots[step + STEP.put] + PUT.key]] = is_key[slots[slots[step + STEP.delete] + DELETE.key]] = True
             _count_range(slots, slots[step + STEP.range], counts, is_key)

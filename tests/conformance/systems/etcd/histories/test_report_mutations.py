@@ -113,7 +113,7 @@ def table(lines: Lines) -> tuple[Legal, ...]:
 
     return (
         Legal(r"(?!watch).*", "a correct server gives the same answers and events", is_reproduced),
-        Legal(r"lost txn .*|leaseRevoke \.Input.*|txn .*Deleted .*", "a lost write may have done it", has_other_order),
+        Legal(r"lost txn .*|leaseRevoke \.Input.*|txn (dropped|.*Deleted .*)", "a lost write may have done it", has_other_order),
         Legal(r"watch( dropped| duplicated| \.Responses removed| \.Request\..*)", "the watch promises less, or the same"),
         *of_responses(lines),
     )
