@@ -2,171 +2,367 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from datetime import datetime
 
 import msgspec
-from msgspec import Raw, Struct
+from msgspec import Raw, field
 
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, UNKNOWN_CLOCK, seconds_between
-from kubeproof.conformance.systems.kubernetes.logs.facts import Binding, Deletion, Fact, Listing, Read, Removal, Write
-from kubeproof.conformance.systems.kubernetes.logs.objects import Object, is_removed, resource_named, state_of, version_of
-from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.bodies import (
+    NO_BODY,
+    NOTHING_SENT,
+    Body,
+    body_of,
+    deleted_uid,
+    has_finalizers_in_spec,
+)
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.objects import (
+    EVENTS,
+    NODE_LEASES,
+    Document,
+    Fields,
+    decode_lease,
+    resource_named,
+    version_of,
+)
+from kubeproof.conformance.systems.kubernetes.logs.processes import COMPONENTS, Actor
+from kubeproof.conformance.systems.kubernetes.logs.reading import (
+    STORED_SUBRESOURCES,
+    Context,
+    document_in,
+    failure,
+    form_of,
+    is_dry_run,
+    items_in,
+    listed,
+    listing_of,
+    options_of,
+)
 
 CLOCKS = 16
 """A log that begins again more often is in no order."""
-METADATA = b'{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata"'
-"""How Kubernetes begins an event without the objects that were sent and answered, and so without any version."""
-WRITES = ("create", "update", "patch", "delete")
+RESTART_S = 1.0
+"""An API server that restarts writes nothing for at least so long."""
+ACTORS = 50_000
+"""So many senders are cached. Tokens rotate, so their number grows with the log."""
+VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
+NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
+SERVER = "system:apiserver"
+"""The user as which an API server sends requests to itself. Each process makes up a uid for it."""
 
 
-class _User(Struct, gc=False, frozen=True):
+class _Extra(Fields, frozen=True):
+    credential: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/credential-id")
+    pod: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/pod-uid")
+
+
+class _User(Fields, frozen=True):
     username: str = ""
+    uid: str = ""
+    extra: _Extra | None = None
 
 
-class _Reference(Struct, gc=False):
+class _Reference(Fields, frozen=True):
     resource: str = ""
     namespace: str = ""
     name: str = ""
     uid: str = ""
-    apiGroup: str = ""  # noqa: N815 - as the API names it
-    resourceVersion: str = ""  # noqa: N815
+    api_group: str = ""
+    resource_version: str = ""
     subresource: str = ""
 
 
-class _Status(Struct, gc=False):
+class _Status(Fields, frozen=True):
+    message: str = ""
+    reason: str = ""
     code: int = 0
 
 
-class AuditEvent(Struct, gc=False):
+class _Annotations(Fields, frozen=True):
+    token: str = field(default="", name="authentication.kubernetes.io/issued-credential-id")
+
+
+class AuditEvent(Fields, frozen=True):
     """The fields that are read, in the order in which Kubernetes writes them, which is the fastest to decode."""
 
     stage: str
     verb: str
-    requestURI: str = ""  # noqa: N815
-    user: _User = _User()
-    sourceIPs: tuple[str, ...] = ()  # noqa: N815
-    objectRef: _Reference | None = None  # noqa: N815
-    responseStatus: _Status | None = None  # noqa: N815
-    requestObject: Raw = Raw(b"")  # noqa: N815
-    responseObject: Object | None = None  # noqa: N815
-    requestReceivedTimestamp: str = ""  # noqa: N815
-    stageTimestamp: str = ""  # noqa: N815
+    uri: str = field(default="", name="requestURI")
+    user: Raw = NO_BODY
+    addresses: Raw = field(default=NO_BODY, name="sourceIPs")
+    user_agent: str = ""
+    object_ref: _Reference | None = None
+    response_status: _Status | None = None
+    request_object: Raw = NO_BODY
+    response_object: Raw = NO_BODY
+    request_received_timestamp: datetime | None = None
+    stage_timestamp: datetime | None = None
+    annotations: Raw = NO_BODY
 
 
-class _Preconditions(Struct):
-    uid: str | None = None
-
-
-class _Target(Struct, frozen=True):
-    name: str = ""
-
-
-class _Request(Struct):
-    """The body of a deletion, or of a binding."""
-
-    preconditions: _Preconditions | None = None
-    target: _Target = _Target()
-
-
-class _Details(Struct):
-    """In the Status that answers a deletion."""
-
-    uid: str = ""
-
-
-_request = msgspec.json.Decoder(_Request).decode
-_details = msgspec.json.Decoder(_Details).decode
+_user = msgspec.json.Decoder(_User).decode
+_addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
+_annotations = msgspec.json.Decoder(_Annotations | None).decode
 
 
 class AuditReader:
-    """Reads the log of one API server, or those of several one after the other. `clocks` numbers the machines."""
+    """Reads the log of one API server, or those of several, one after the other or mixed."""
 
     type = AuditEvent
     decode = msgspec.json.Decoder(AuditEvent).decode
-    skipped = (METADATA,)
 
-    def __init__(self, clocks: Iterator[int], _streams: Streams) -> None:
-        self._clocks = clocks
-        self._clock = next(clocks)
-        self._clocks_seen = 1
-        self._latest = ""
+    def __init__(self, context: Context) -> None:
+        self._clocks, self._processes = context.clocks, context.processes
+        self._clocks_seen = 0
+        self._begin_clock()
+
+    def _begin_clock(self) -> None:
+        self._number = self._clocks.add()
+        self._clock = self._clocks.all[self._number]
+        self._clocks_seen += 1
+        self._actors: dict[tuple[bytes, bytes, str], int] = {}
+        self._servers: set[str] = set()
+        self._quiet_since = 0.0
 
     def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
         """The facts in a line."""
-        reference, answer, status, verb = event.objectRef, event.responseObject, event.responseStatus, event.verb
-        if answer is None or reference is None or status is None or not 200 <= status.code < 300:
+        reference, status, verb = event.object_ref, event.response_status, event.verb
+        if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
             return ()
-        if event.stage != "ResponseComplete" or reference.resource == "events":  # these may be in another etcd
+        if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
             return ()
-        began, ended = event.requestReceivedTimestamp, event.stageTimestamp
-        if ended >= self._latest:
-            self._latest = ended
+        if event.request_received_timestamp is None or event.stage_timestamp is None:
+            raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")
+        ended = event.stage_timestamp.timestamp()
+        if 0 <= ended - self._clock.latest < RESTART_S:
+            self._clock.latest = ended
         else:
             self._follow_clock(ended)
-        metadata = answer.metadata
-        version = version_of(metadata.resourceVersion) if metadata else 0
-        if verb in WRITES:
-            if "dryRun=" in event.requestURI:
-                return ()
-            if reference.subresource == "binding" or reference.resource == "bindings":
-                return self._binding(place, event, reference)
-            return self._write(place, event, reference, answer, version)
-        if not version or "resourceVersion=" in event.requestURI or "continue=" in event.requestURI:
+        sender = bytes(event.user), bytes(event.addresses), event.user_agent
+        actor = self._actors.get(sender) or self._new_actor(*sender)
+        if reference.subresource not in STORED_SUBRESOURCES:
+            if reference.subresource == "token" and event.annotations and (noted := _annotations(event.annotations)):
+                self._processes.note_token(noted.token, actor)
             return ()
+        began = event.request_received_timestamp.timestamp()
+        if began > ended:  # the clock was set back
+            began, ended = ended, began
+        request = Request(0, place, began, ended, self._number, verb, actor)
+        resource = resource_named(reference.resource, reference.api_group)
+        content = bytes(event.response_object)
+        if verb == "get" and resource == "leases" and reference.namespace != NODE_LEASES:
+            self._note_lease(event, reference, request)
+        if not 200 <= status.code < 300:
+            return _failed(event, reference, status, request, resource)
+        response = document_in("responseObject", content, place) if content and content != b"null" else Document()
+        request.at = version_of(response.metadata.resource_version)
+        if verb == "get":
+            return _get(event, reference, request, resource, response, content)
         if verb == "list":
-            return (Listing(version, place, began, ended, self._clock),)
-        if verb == "get" and metadata:
-            resource = resource_named(reference.resource, reference.apiGroup)
-            name = f"{metadata.namespace}/{metadata.name}"
-            return (Read(version, place, began, ended, self._clock, resource, name),)
-        return ()
-
-    def _write(self, place: int, event: AuditEvent, reference: _Reference, answer: Object, version: int) -> Sequence[Fact]:
-        metadata, verb, expected = answer.metadata, event.verb, version_of(reference.resourceVersion)
-        began, ended = event.requestReceivedTimestamp, event.stageTimestamp
-        resource = resource_named(reference.resource, reference.apiGroup)
-        if verb == "delete":
-            return self._deletion(place, event, reference, answer, version)
-        if metadata is None or not version:
+            return _list(event, reference, request, resource, response)
+        is_plain = verb == "create" and not reference.subresource and resource != "bindings"
+        body = NOTHING_SENT if is_plain else body_of(event.request_object, verb)
+        if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
             return ()
-        name = f"{metadata.namespace}/{metadata.name}"
-        if expected == version:  # the write has changed nothing
-            return (Read(version, place, began, ended, self._clock, resource, name),)
-        state = None if reference.subresource == "scale" else state_of(resource, answer)
-        actor, uid = _actor(event), metadata.uid
-        return (Write(version, place, began, ended, self._clock, actor, verb, resource, name, uid, expected, False, state),)
+        if verb == "deletecollection":
+            return _collection(request, resource, response, body)
+        found = _write(reference, request, resource, response, content, body, status.code)
+        if resource == "leases" and reference.namespace != NODE_LEASES and request.at and verb != "delete":
+            spec = decode_lease(content).spec
+            if spec.lease_transitions is not None and spec.holder_identity and (verb != "patch" or _is_elector(event)):
+                self._note_lease(event, reference, request, spec.holder_identity, response.metadata.name)
+        return found
 
-    def _deletion(self, place: int, event: AuditEvent, reference: _Reference, answer: Object, at: int) -> Sequence[Fact]:
-        resource, metadata = resource_named(reference.resource, reference.apiGroup), answer.metadata
-        began, ended, clock, actor = event.requestReceivedTimestamp, event.stageTimestamp, self._clock, _actor(event)
-        deleted: Write | Removal
-        if metadata is not None and at:
-            name, uid, removed = f"{metadata.namespace}/{metadata.name}", metadata.uid, is_removed(metadata)
-            deleted = Write(at, place, began, ended, clock, actor, "delete", resource, name, uid, 0, removed, None)
-        else:
-            name = f"{reference.namespace}/{reference.name}"
-            uid = metadata.uid if metadata and metadata.uid else _details(answer.details).uid
-            deleted = Removal(0, place, began, ended, clock, actor, resource, name, uid)
-        wanted = _request(event.requestObject).preconditions if event.requestObject else None
-        if wanted and wanted.uid and uid:
-            return deleted, Deletion(at, place, name, uid, wanted.uid)
-        return (deleted,)
+    def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
+        lease = f"{reference.namespace}/{name or reference.name}"
+        self._processes.note_lease(lease, request.actor, request.ended, is_elector=_is_elector(event), holder=holder)
 
-    def _binding(self, place: int, event: AuditEvent, reference: _Reference) -> Sequence[Fact]:
-        if not event.requestObject or not reference.uid:
-            return ()
-        began, ended = event.requestReceivedTimestamp, event.stageTimestamp
-        name, node = f"{reference.namespace}/{reference.name}", _request(event.requestObject).target.name
-        return (Binding(0, place, began, ended, self._clock, _actor(event), name, reference.uid, node),)
+    def _new_actor(self, user_json: bytes, addresses_json: bytes, agent: str) -> int:
+        user, addresses = _user(user_json or b"{}"), _addresses(addresses_json or b"[]") or ()
+        if user.username == SERVER and user.uid and user.uid not in self._servers:
+            self._servers.add(user.uid)
+            clock = self._clock
+            clock.restarts.append(self._quiet_since)
+            clock.is_one = len(self._servers) == 1 and not clock.is_mixed
+        extra, product = user.extra or _Extra(), agent.partition("/")[0]
+        credential = "".join(extra.credential[:1])
+        # Tokens rotate while a process runs. Its pod and its certificate stay.
+        token = credential if credential.startswith("JTI=") else ""
+        lasting = "".join(extra.pod[:1]) if token or extra.pod else credential
+        actor = Actor(user.username, "".join(addresses[:1]), product, lasting, token * (product in COMPONENTS), self._number)
+        if len(self._actors) > ACTORS:
+            self._actors.clear()
+        number = self._actors[user_json, addresses_json, agent] = self._processes.number(actor)
+        return number
 
-    def _follow_clock(self, ended: str) -> None:
+    def _follow_clock(self, ended: float) -> None:
         """Where a log begins again, the next lines are of another machine."""
-        if seconds_between(ended, self._latest) > CLOCKS_DIFFER_S:
-            self._clocks_seen += 1
-            self._clock = next(self._clocks) if self._clocks_seen <= CLOCKS else UNKNOWN_CLOCK
-            self._latest = ended
+        clock, back = self._clock, self._clock.latest - ended
+        if back < 0:
+            self._quiet_since, clock.latest = clock.latest, ended
+        elif back <= CLOCKS_DIFFER_S:
+            clock.disorder = max(clock.disorder, back)
+        elif self._clocks_seen < CLOCKS:
+            self._begin_clock()
+            self._clock.latest = ended
+        else:
+            clock.is_one, clock.is_mixed = False, True
 
 
-def _actor(event: AuditEvent) -> str:
-    """A process, by its user and address."""
-    return f"{event.user.username} at {event.sourceIPs[0]}" if event.sourceIPs else event.user.username
+def _is_elector(event: AuditEvent) -> bool:
+    return "leader-election" in event.user_agent
+
+
+def _named(reference: _Reference, resource: str) -> str:
+    """The namespace of a Namespace is its own name in audit events."""
+    return f"{'' if resource == 'namespaces' else reference.namespace}/{reference.name}"
+
+
+def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
+    verb, subresource = request.verb, reference.subresource
+    result = failure(
+        "post" if subresource and verb == "create" else verb, status.code, status.reason, status.message, reference.name
+    )
+    if not reference.name or verb in ("list", "deletecollection"):
+        return ()
+    if verb == "get":
+        is_observation = result == facts.NOT_FOUND and "resourceVersion" not in options_of(event.uri)
+        return (Outcome(request.ended, request, result, resource, _named(reference, resource)),) if is_observation else ()
+    try:
+        body = body_of(event.request_object, verb)
+    except msgspec.ValidationError:  # which may be why it was rejected
+        return ()
+    if body.dry_run or is_dry_run(event.uri):
+        return ()
+    _note_preconditions(request, reference, body)
+    name, sent = _named(reference, resource), bytes(event.request_object)
+    return (Outcome(request.ended, request, result, resource, name, "", body.target, subresource, sent),)
+
+
+def _note_preconditions(request: Request, reference: _Reference, body: Body) -> None:
+    request.expected, request.expected_uid = version_of(body.version), body.uid
+    if request.verb == "update" and reference.resource_version != body.version:
+        # The reference repeats the metadata that was sent, at every level of the policy.
+        request.expected = min(filter(None, (request.expected, version_of(reference.resource_version))), default=0)
+
+
+def _sighting(source: str, change: int, request: Request, resource: str, response: Document, content: bytes) -> Sighting:
+    metadata, kind = response.metadata, response.kind
+    name = f"{metadata.namespace}/{metadata.name}"
+    form = facts.PARTIAL if kind == "PartialObjectMetadata" else response.api_version
+    return Sighting(
+        request.at,
+        request.place,
+        source,
+        change,
+        resource,
+        name,
+        metadata.uid,
+        b"" if kind == "Scale" else content,
+        form,
+        request,
+    )
+
+
+def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
+    """A response with another object than the requested one gives one version to both."""
+    name = _named(reference, sighting.resource)
+    if name == sighting.name or not reference.name:
+        return (sighting,)
+    return sighting, Sighting(sighting.at, sighting.place, facts.GET, facts.PRESENT, sighting.resource, name)
+
+
+def _get(
+    event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, content: bytes
+) -> Sequence[Fact]:
+    if not request.at:
+        return ()
+    sighting = _sighting(facts.GET, facts.PRESENT, request, resource, response, content)
+    if response.kind == "Table":
+        sighting.name, sighting.content = _named(reference, resource), b""
+    if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
+        sighting.request, sighting.until = None, version_of(wanted)
+    return _with_requested(sighting, reference)
+
+
+def _list(event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document) -> Sequence[Fact]:
+    if not request.at:
+        return ()
+    options = options_of(event.uri)
+    listing = listing_of(request, resource, "" if resource == "namespaces" else reference.namespace, options)
+    if not response.items:  # a Table
+        return (listing,)
+    items = items_in(response.items, resource, request.place, form_of(response))
+    is_continued, has_more = "continue" in options, bool(response.metadata.continue_)
+    if (is_continued or has_more) and not items:
+        return (listing,)
+    first, last = items[0].name if is_continued else "", items[-1].name if has_more else ""
+    listing.scope = msgspec.structs.replace(listing.scope, first=first, last=last)
+    return listed(listing, items)
+
+
+def _collection(request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
+    """The response has the objects as they were before their deletion."""
+    items = items_in(response.items, resource, request.place, form_of(response))
+    found: list[Fact] = [*items]
+    request.at = 0
+    for item in items:
+        is_kept = (
+            resource == "pods"
+            or body.propagation != "Background"
+            or document_in("items", item.content, item.place).metadata.finalizers
+        )
+        found.append(Outcome(request.ended, request, facts.ACCEPTED if is_kept else facts.REMOVED, resource, item.name, item.uid))
+    return found
+
+
+def _write(
+    reference: _Reference, request: Request, resource: str, response: Document, content: bytes, body: Body, code: int
+) -> Sequence[Fact]:
+    verb, metadata = request.verb, response.metadata
+    if verb == "create" and (reference.subresource or resource == "bindings"):
+        result = facts.BOUND if body.target else facts.EVICTED if body.is_eviction else facts.ACCEPTED
+        name, uid = f"{reference.namespace}/{reference.name}", body.uid or reference.uid
+        request.at, request.expected = 0, version_of(body.version)
+        return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)
+    if verb == "create" or (code == 201 and request.at):
+        change, request.is_new = facts.ADDED, True
+    else:
+        _note_preconditions(request, reference, body)
+        if verb == "delete":
+            change = _change_by_deletion(response)
+        elif metadata.deletion_timestamp and metadata.is_final and not has_finalizers_in_spec(resource, content):
+            # The last finalizer is removed. The response has the old version with new content, which was never stored.
+            request.at = 0
+            return (Outcome(request.ended, request, facts.REMOVED, resource, _named(reference, resource), metadata.uid),)
+        else:
+            request.is_new = 0 != request.expected != request.at
+            change = facts.MODIFIED if request.is_new else facts.PRESENT
+    if not request.at:
+        is_removed = verb == "delete" and bool(content) and change == facts.DELETED
+        uid = metadata.uid or (deleted_uid(response.details) if is_removed else "")
+        return (
+            Outcome(
+                request.ended,
+                request,
+                facts.REMOVED if is_removed else facts.ACCEPTED,
+                resource,
+                _named(reference, resource),
+                uid,
+            ),
+        )
+    sighting = _sighting(facts.WRITE, change, request, resource, response, content)
+    return (sighting,) if verb == "create" else _with_requested(sighting, reference)
+
+
+def _change_by_deletion(response: Document) -> int:
+    metadata = response.metadata
+    if metadata.deletion_timestamp is None:
+        return facts.DELETED
+    if not metadata.is_final:
+        return facts.MODIFIED
+    # Namespaces have no grace period, and further finalizers in their spec.
+    return facts.DELETED if metadata.deletion_grace_period_seconds == 0 else facts.LEFT

@@ -2,37 +2,57 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from urllib.parse import urlsplit
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Any, NamedTuple
 
 import msgspec
-from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import Deletion, Fact, Listing, Read, Write
-from kubeproof.conformance.systems.kubernetes.logs.objects import resource_named, version_of
-from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, Fields, resource_named, version_of
+from kubeproof.conformance.systems.kubernetes.logs.reading import (
+    STORED_SUBRESOURCES,
+    Context,
+    failure,
+    is_dry_run,
+    listing_of,
+    options_of,
+)
 
-VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
-class _Preconditions(Struct):
+class _Preconditions(Fields, frozen=True):
     uid: str | None = None
+    resource_version: str | None = None
 
 
-class ClientLine(Struct):
-    """A request, and its answer if there was one (docs/checking-kubernetes.md)."""
+class ClientLine(Fields, frozen=True):
+    """A request, and its response if there was one (docs/checking-kubernetes.md)."""
 
-    t0: str
-    t1: str
+    t0: datetime
+    t1: datetime
     method: str
     path: str
-    actor: str = ""
-    name: str = ""
-    code: int = 0
-    uid: str = ""
-    resourceVersion: str = ""  # noqa: N815 - as the API names it
-    expect_resourceVersion: str = ""  # noqa: N815
+    name: str | None = None
+    code: int | None = None
+    uid: str | None = None
+    resource_version: str | None = None
+    expected: str | None = msgspec.field(default=None, name="expect_resourceVersion")
     preconditions: _Preconditions | None = None
+    items: Any = None
+    reason: str | None = None
+    message: str | None = None
+
+
+class Target(NamedTuple):
+    """What a path names. `name` is empty for a collection."""
+
+    resource: str
+    namespace: str
+    name: str
+    subresource: str
 
 
 class ClientReader:
@@ -40,40 +60,61 @@ class ClientReader:
 
     type = ClientLine
     decode = msgspec.json.Decoder(ClientLine).decode
-    skipped = ()
 
-    def __init__(self, clocks: Iterator[int], _streams: Streams) -> None:
-        self._clock = -next(clocks)
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add(is_one=True)
 
     def facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
         """The facts in a line."""
-        version, expected = version_of(line.resourceVersion), version_of(line.expect_resourceVersion)
-        url = urlsplit(line.path)
-        if not 200 <= line.code < 300 or not version or "dryRun=" in url.query:
+        verb, options, target = VERBS.get(line.method), options_of(line.path), target_of(line.path.partition("?")[0])
+        resource, short = target.resource, target.name or (line.name if verb == "create" else "")
+        if verb is None or resource in ("", EVENTS) or target.subresource not in STORED_SUBRESOURCES:
             return ()
-        resource, name = requested(url.path, line.name)
-        times = line.t0, line.t1, self._clock
-        if line.method == "GET":
-            if "resourceVersion=" in url.query or "continue=" in url.query or "watch=" in url.query:
+        if "watch" in options or is_dry_run(line.path):
+            return ()
+        wanted = line.preconditions or _Preconditions()
+        at, expected = version_of(line.resource_version or ""), version_of(line.expected or wanted.resource_version or "")
+        began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
+        request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")
+        is_success, name = 200 <= (line.code or 0) < 300, f"{target.namespace}/{short}"
+        if not short:
+            if not (is_success and at and verb == "get"):
                 return ()
-            return (Read(version, place, *times, resource, name) if name else Listing(version, place, *times),)
-        verb = VERBS.get(line.method)
-        if verb is None or not name:
+            listing = listing_of(request, resource, target.namespace, options)
+            listing.count = line.items if type(line.items) is int and not options.keys() & {"limit", "continue"} else None
+            return (listing,)
+        if is_success and at:
+            return (_sighting(request, line, resource, name, options),)
+        request.at, result = 0, facts.ACCEPTED
+        if not is_success:
+            posted = "post" if target.subresource and verb == "create" else verb
+            result = failure(posted, line.code or 0, line.reason or "", line.message or "", short)
+        if verb == "get" and (result != facts.NOT_FOUND or "resourceVersion" in options):
             return ()
-        if expected == version:
-            return (Read(version, place, *times, resource, name),)
-        write = Write(version, place, *times, line.actor, verb, resource, name, line.uid, expected, False, None)
-        if line.preconditions and line.preconditions.uid and line.uid:
-            return write, Deletion(version, place, name, line.uid, line.preconditions.uid)
-        return (write,)
+        return (Outcome(request.ended, request, result, resource, name, line.uid or "", subresource=target.subresource),)
 
 
-def requested(path: str, created: str) -> tuple[str, str]:
-    """The resource of a path, and the name of its object; empty for a list. `created` is the name of a new object."""
+def _sighting(request: Request, line: ClientLine, resource: str, name: str, options: dict[str, str]) -> Sighting:
+    sighting = Sighting(request.at, request.place, facts.WRITE, facts.PRESENT, resource, name, line.uid or "", request=request)
+    if request.verb == "get":
+        sighting.source = facts.GET
+        if "resourceVersion" in options:
+            sighting.request, sighting.until = None, version_of(options["resourceVersion"])
+    elif request.verb == "delete":
+        sighting.change = facts.LEFT
+    elif request.verb == "create" or line.code == 201:
+        sighting.change, request.is_new, request.expected = facts.ADDED, True, 0
+    elif 0 != request.expected != request.at:
+        sighting.change, request.is_new = facts.MODIFIED, True
+    return sighting
+
+
+def target_of(path: str) -> Target:
+    """Read /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE."""
     parts = path.strip("/").split("/")
     group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
     namespace = ""
-    if len(parts) > 2 and parts[0] == "namespaces":
+    if len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
         namespace, parts = parts[1], parts[2:]
-    resource, name = parts[0] if parts else "", parts[1] if len(parts) > 1 else created
-    return resource_named(resource, group), f"{namespace}/{name}" if name else ""
+    resource, name, subresource = [*parts, "", "", ""][:3]
+    return Target(resource and resource_named(resource, group), namespace, name, subresource)

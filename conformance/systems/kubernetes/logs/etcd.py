@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from base64 import b64decode
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Stored
-from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context
+from kubeproof.conformance.systems.kubernetes.logs.streams import EVERYTHING
 
-ETCD = "etcd"
+PUT, DELETE = (0, "PUT"), (1, "DELETE")
 
 
 class _KeyValue(Struct):
-    key: str = ""
+    key: bytes = b""
+    create_revision: int = 0
     mod_revision: int = 0
 
 
@@ -25,6 +27,7 @@ class _Event(Struct):
     type: int | str = 0
     kv: _KeyValue | None = None
     key: str = ""
+    create_revision: int | None = None
     mod_revision: int = 0
 
 
@@ -41,23 +44,43 @@ class EtcdReader:
 
     type = EtcdLine
     decode = msgspec.json.Decoder(EtcdLine).decode
-    skipped = ()
 
-    def __init__(self, _clocks: Iterator[int], streams: Streams) -> None:
-        self._stream = streams.open(ETCD, "")
+    def __init__(self, context: Context) -> None:
+        self._stream = context.streams.open(facts.ETCD, EVERYTHING, shows_all=False)
+        self._stream.is_sorted = True
+        self._resource = ""
 
     def facts(self, place: int, line: EtcdLine) -> Sequence[Fact]:
         """The facts in a line."""
-        if line.from_revision > self._stream.latest + 1:
-            self._stream.restart(line.from_revision - 1)
-        found = []
+        stream, found = self._stream, []
+        if line.from_revision:
+            stream.shows_all = True
+            if line.from_revision != stream.latest + 1:
+                stream.restart(line.from_revision - 1)
         for event in line.Events or line.events or ():
-            key, version = event.key, event.mod_revision
+            key, created, at = event.key, event.create_revision or 0, event.mod_revision
             if event.kv is not None:
-                key, version = b64decode(event.kv.key).decode("utf-8", "replace"), event.kv.mod_revision
-            self._stream.reach(version, place)
-            found.append(Stored(version, place, *object_of(key), event.type in (1, "DELETE")))
+                key, created, at = event.kv.key.decode("utf-8", "replace"), event.kv.create_revision, event.kv.mod_revision
+            if event.type not in PUT + DELETE or not 0 < at < 1 << 63 or not 0 <= created <= at:
+                raise Malformed(place, "expected a PUT or DELETE with a mod_revision that is not below its create_revision")
+            resource, name = object_of(key)
+            # A watch with the keys of two resources has no longer prefix than /registry.
+            self._resource = self._resource or resource
+            stream.shows_all = stream.shows_all or resource != self._resource
+            type_, change = _type_of(event, created, at)
+            found.append(Sighting(at, place, facts.ETCD, change, resource, name, stream=stream.number))
+            stream.take(type_, found[-1])
+            if change == facts.MODIFIED:
+                found.append(Sighting(created, place, facts.ETCD, facts.ADDED, resource, name))
         return found
+
+
+def _type_of(event: _Event, created: int, at: int) -> tuple[str, int]:
+    if event.type in DELETE:
+        return "DELETED", facts.DELETED
+    if not created:
+        return "PUT", facts.PRESENT
+    return ("ADDED", facts.ADDED) if created == at else ("MODIFIED", facts.MODIFIED)
 
 
 SPECIAL = {

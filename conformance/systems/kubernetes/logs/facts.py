@@ -1,170 +1,130 @@
-"""What the logs of a control plane show, whatever their format: writes, reads, and the states of objects.
+"""What the logs of a control plane contain, whatever their format.
 
-`at` is the resourceVersion at which a fact is true. Facts are judged in this order, since versions are the only order that all
-servers share. Times are texts in UTC as Kubernetes writes them, so that they compare as they are.
+A `Sighting` is one version of one object, a `Listing` the names in a list, and an `Outcome` a response without a version. The
+first two are checked in the order of their resourceVersions, `at`, which is the only order that all servers share.
 
-`place` is the number of a line over all files, and `clock` that of the machine whose time is given.
+`place` is the number of a line over all files. Times are seconds since the epoch, on the `clock` with that number.
 """
 
 from __future__ import annotations
 
 from msgspec import Struct
 
+# The types of change that a sighting leaves possible, as bits. Sightings of one version must have a type in common.
+ADDED, MODIFIED, DELETED = 1, 2, 4
+PRESENT = ADDED | MODIFIED
+LEFT = MODIFIED | DELETED
+"""The object has left a watch: it was deleted, or the selector no longer matches it."""
 
-class Lease(Struct, array_like=True, gc=False, tag="lease"):
-    """The spec of a Lease for which processes compete. `holder` is "" when it was released."""
+# The sources of sightings.
+WRITE, GET, LIST, WATCH, ETCD = "write", "get", "list", "watch", "etcd"
 
-    holder: str
-    seconds: float
-    renewed: str
-    transitions: int
-
-
-class Heartbeat(Struct, array_like=True, gc=False, tag="heartbeat"):
-    """The spec of a Lease that only shows that its holder is alive."""
-
-    seconds: float
-    renewed: str
+PARTIAL = "partial"
+"""The form of a PartialObjectMetadata."""
+NO_STREAM = -1
+NO_ACTOR = 0
 
 
-class Pod(Struct, array_like=True, gc=False, tag="pod"):
-    node: str
+class Request(Struct, array_like=True, gc=False):
+    """A request with its times. `at` is the version in its response, and `expected` the one that it has sent; 0 if there is none.
 
-
-class Service(Struct, array_like=True, gc=False, tag="service"):
-    addresses: tuple[str, ...]
-
-
-class Node(Struct, array_like=True, gc=False, tag="node"):
-    """The time since when pods are evicted because the node is silent, and that since when its state is unknown; or None."""
-
-    unreachable: str | None
-    unknown: str | None = None
-
-
-class Quota(Struct, array_like=True, gc=False, tag="quota"):
-    """The status of a ResourceQuota: its limits, and what is used of them."""
-
-    hard: dict[str, str]
-    used: dict[str, str]
-
-
-State = Lease | Heartbeat | Pod | Service | Node | Quota
-
-
-class Write(Struct, array_like=True, gc=False, tag="write"):
-    """A write that a server has accepted. `expected` is the version that the client has sent, or 0."""
-
-    at: int
-    place: int
-    began: str
-    ended: str
-    clock: int
-    actor: str
-    verb: str
-    resource: str
-    name: str
-    uid: str
-    expected: int
-    removed: bool
-    state: State | None
-
-    @property
-    def is_new(self) -> bool:
-        """Whether it has certainly got a new version. A patch or a second deletion may change nothing, and get an old one."""
-        return self.expected != 0 or self.removed or self.verb == "create"
-
-
-class Binding(Struct, array_like=True, gc=False, tag="binding"):
-    """An accepted binding of a pod. Its version is above `at`."""
-
-    at: int
-    place: int
-    began: str
-    ended: str
-    clock: int
-    actor: str
-    name: str
-    uid: str
-    node: str
-
-
-class Removal(Struct, array_like=True, gc=False, tag="removal"):
-    """An accepted deletion that is answered without a version. That is above `at`."""
-
-    at: int
-    place: int
-    began: str
-    ended: str
-    clock: int
-    actor: str
-    resource: str
-    name: str
-    uid: str
-
-
-class Deletion(Struct, array_like=True, gc=False, tag="deletion"):
-    """An accepted deletion that was meant for the object with the uid `wanted`."""
-
-    at: int
-    place: int
-    name: str
-    uid: str
-    wanted: str
-
-
-class Read(Struct, array_like=True, gc=False, tag="read"):
-    """A server has answered that this is the latest version of an object."""
-
-    at: int
-    place: int
-    began: str
-    ended: str
-    clock: int
-    resource: str
-    name: str
-
-
-class Listing(Struct, array_like=True, gc=False, tag="listing"):
-    """A server has answered that this is the latest version of all objects."""
-
-    at: int
-    place: int
-    began: str
-    ended: str
-    clock: int
-
-
-class Shown(Struct, array_like=True, gc=False, tag="shown"):
-    """A state of an object in a watch or a list. `event` is the type of the watch event, LISTED, PRINTED or, for the last states
-    of an object that kubectl has printed, LEFT.
-
-    `seen` is the version up to which this is the object's latest state.
+    It `is_new` if it has certainly made that version. A patch or a second deletion may change nothing, and return an old one.
     """
 
     at: int
     place: int
-    stream: int
-    event: str
+    began: float
+    ended: float
+    clock: int
+    verb: str
+    actor: int = NO_ACTOR
+    expected: int = 0
+    expected_uid: str = ""
+    is_new: bool = False
+
+
+class Sighting(Struct, array_like=True, gc=False, tag=0):
+    """A version of the object `name`, which is NAMESPACE/NAME.
+
+    `content` is its JSON, if the line has it, and `form` the apiVersion of that. `request` is a write, or a read of the latest
+    state. The version was still the latest at the revision `until`. In a watch with a selector it `follows` that version.
+    """
+
+    at: int
+    place: int
+    source: str
+    change: int
     resource: str
     name: str
-    uid: str
-    seen: int
-    state: State | None
+    uid: str = ""
+    content: bytes = b""
+    form: str = ""
+    request: Request | None = None
+    until: int = 0
+    stream: int = NO_STREAM
+    follows: int = 0
 
-    @property
-    def removed(self) -> bool:
-        return self.event in ("DELETED", "LEFT")
+
+class Scope(Struct, array_like=True, gc=False, frozen=True):
+    """The objects that a list is about. A page has the names from `first` to `last`, where they are given."""
+
+    namespace: str = ""
+    labels: str = ""
+    fields: str = ""
+    first: str = ""
+    last: str = ""
 
 
-class Stored(Struct, array_like=True, gc=False, tag="stored"):
-    """A change of a key in etcd."""
+class Listing(Struct, array_like=True, gc=False, tag=1):
+    """A list at a revision, with the name and version of each item; None if the line does not have them.
+
+    `request` is given if it asked for the latest state. Otherwise it may have asked for revisions from `oldest` to `newest`.
+    """
 
     at: int
     place: int
     resource: str
+    items: list[tuple[str, int]] | None
+    scope: Scope = Scope()
+    request: Request | None = None
+    oldest: int = 0
+    newest: int = 0
+    count: int | None = None
+    """The number of items, where the line has only that."""
+    stream: int = NO_STREAM
+    """The stream that begins with it, and has its namespace."""
+
+
+# The results of requests whose responses have no version.
+BOUND, EVICTED, REMOVED, ACCEPTED = "bound", "evicted", "removed", "accepted"
+NOT_FOUND, EXISTS, CONFLICT, REJECTED = "not found", "exists", "conflict", "rejected"
+UNKNOWN = "unknown"
+SUCCESSES = frozenset({BOUND, EVICTED, REMOVED, ACCEPTED})
+
+
+class Outcome(Struct, array_like=True, gc=False, tag=2):
+    """A response without a version, which only its times place in the history.
+
+    `node` is the target of a binding, and `sent` the body of a rejected write.
+    """
+
+    ended: float
+    request: Request
+    result: str
+    resource: str
     name: str
-    removed: bool
+    uid: str = ""
+    node: str = ""
+    subresource: str = ""
+    sent: bytes = b""
 
 
-Fact = Write | Binding | Removal | Deletion | Read | Listing | Shown | Stored
+Fact = Sighting | Listing | Outcome
+
+
+class Malformed(Exception):
+    """A line has something that no server writes."""
+
+    def __init__(self, place: int, problem: str) -> None:
+        super().__init__(problem)
+        self.place = place

@@ -1,150 +1,204 @@
-"""Gives each property the facts that it is about, in the order of their versions."""
+"""Merges sightings into the history, revision by revision, and gives each rule what it is about."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks
+from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts import (
-    Binding,
-    Deletion,
-    Fact,
+    DELETED,
+    ETCD,
+    NO_ACTOR,
+    NO_STREAM,
+    PARTIAL,
+    WRITE,
     Listing,
-    Read,
-    Removal,
-    Shown,
-    Stored,
-    Write,
+    Malformed,
+    Outcome,
+    Request,
+    Sighting,
 )
-from kubeproof.conformance.systems.kubernetes.logs.history import History, Revision
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, Property
-from kubeproof.conformance.systems.kubernetes.logs.revisions import Revisions
-from kubeproof.conformance.systems.kubernetes.logs.streams import Stream
-from kubeproof.conformance.systems.kubernetes.logs.undated import Timeline
+from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.lines import ERRORS
+from kubeproof.conformance.systems.kubernetes.logs.objects import DECODERS, decode_object
+from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context
+from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Shared
+from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
 
 Methods = list[Callable[..., None]]
-METHODS: dict[type[Any], str] = {
-    Write: "write",
-    Binding: "binding",
-    Removal: "removal",
-    Deletion: "deletion",
-    Read: "read",
-    Listing: "listing",
-    Shown: "shown",
-    Stored: "stored",
-}
-"""The methods of properties that get facts as they are."""
 
 
 class Judge:
-    """Judges one history: first the events of its streams, each in its own order, then all facts."""
+    """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
     def __init__(self) -> None:
-        self.history = History()
-        self.properties: list[Property] = [property_(self.history) for property_ in PROPERTIES]
-        self._methods_of = {type_: self._methods(name) for type_, name in METHODS.items()}
-        self._changed, self._removed = self._by_resource("changed"), self._by_resource("removed")
-        self._revision, self._streamed = self._methods("revision"), self._methods("streamed")
-        self._revisions = Revisions(self.history)
-        self._shared = self._methods("shared")
-        self._same: list[Write | Shown | Stored] = []
-        """The first fact of each object at the last version."""
-        self._changed_at = 0
-        self._changed_names: list[str] = []
-        """The objects whose states at the last version were taken."""
+        self.context = Context(Clocks(), Streams(self._check_event), Processes())
+        self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
+        self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [])
+        self._rules = [rule(self.shared) for rule in RULES]
+        self._methods = cache(self._find_methods)
+        self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
+        self._clocks, self._agenda = self.context.clocks, self.shared.agenda
+        self.history.on_retired = self._methods("retired")
+        self._at = 0
+        self._open: list[Version] = []
+        """The versions at the current revision. There is one, unless the logs are wrong."""
+        self._listings: list[Listing] = []
+        self._outcomes: Iterator[Outcome] = iter(())
+        self._outcome: Outcome | None = None
 
-    def streamed(self, stream: Stream, shown: Shown) -> None:
-        """Take an event of a stream."""
-        for method in self._streamed:
-            method(stream, shown)
+    def _find_methods(self, name: str, resource: str = "") -> Methods:
+        rules = [rule for rule in self._rules if not resource or not rule.resources or resource in rule.resources]
+        return [method for rule in rules if (method := getattr(rule, name, None))]
 
-    def follow(self, fact: Shown) -> None:
-        """Take the next event of the only stream."""
-        self.history.follow(fact.resource)
-        self._take(fact)
+    def _check_event(self, stream: Stream, type_: str, event: Sighting) -> None:
+        for method in self._methods("streamed"):
+            method(stream, type_, event)
 
-    def take(self, facts: Iterable[Fact], undated: Timeline) -> None:
-        """Take the next facts, in the order of their versions, and those without versions that came before them."""
+    def begin(self, outcomes: Iterable[Outcome]) -> None:
+        """All is read. The outcomes are in the order of their ends."""
+        for stream in self.context.streams.opened:
+            self.history.coverage.add(stream)
+        self._rules = [rule for rule in self._rules if rule.applies]
+        self._outcomes = iter(outcomes)
+        self._outcome = next(self._outcomes, None)
+
+    def follow(self, event: Sighting) -> None:
+        """Take the next event of the only watch, which may begin with its objects in any order."""
+        self.history.coverage.is_total = event.stream != NO_STREAM
+        latest = self.history.latest[event.resource].get(event.name)
+        if latest is None or event.at > latest.at:
+            self.take([event])
+            self._close()
+
+    def take(self, facts: Iterable[Sighting | Listing]) -> None:
+        """Take the next facts, in the order of their versions."""
         for fact in facts:
-            if type(fact) is Write and fact.is_new:
-                self.history.clocks.take(fact)
-                for earlier in undated.before(fact):
-                    self._take(earlier)
-            self._take(fact)
-            if self.history.has_streams:
-                self._compare(self._revisions.take(fact))
-
-    def take_rest(self, undated: Timeline) -> None:
-        """Take the facts that came after the last version."""
-        for fact in undated.rest():
-            self._take(fact)
-
-    def _take(self, fact: Fact) -> None:
-        for method in self._methods_of[type(fact)]:
-            method(fact)
-        if isinstance(fact, (Write, Shown, Stored)):
-            if fact.at != self.history.at:
-                self.history.at, self._same = fact.at, [fact]
-            else:
-                self._take_again(fact)
-            if isinstance(fact, Stored):
-                return
-            if fact.removed:
-                self._remove(fact)
-            elif fact.state is not None and self._is_new(fact):
-                for method in self._changed[fact.resource]:
-                    method(fact)
-        elif isinstance(fact, Removal):
-            self._remove(fact)
-
-    def _is_new(self, fact: Write | Shown) -> bool:
-        """Several lines may show the same new state: the first one counts, which is the write itself where the log has it."""
-        if fact.at != self._changed_at:
-            self._changed_at, self._changed_names = fact.at, [fact.name]
-            return True
-        is_new = fact.name not in self._changed_names
-        self._changed_names.append(fact.name)
-        return is_new
-
-    def _take_again(self, fact: Write | Shown | Stored) -> None:
-        """Several lines may show the same change, but a version belongs to one object."""
-        if not any(_is_same(first, fact) for first in self._same):
-            for first in self._same:
-                for method in self._shared:
-                    method(first, fact)
-            self._same.append(fact)
-
-    def _remove(self, fact: Write | Shown | Removal) -> None:
-        for method in self._removed.get(fact.resource, ()):
-            method(fact)
+            if fact.at != self._at:
+                self._close()
+                self._at = fact.at
+            if type(fact) is Sighting:
+                self._merge(fact)
+            elif type(fact) is Listing:
+                self._listings.append(fact)
+        self.history.trim()
 
     def end(self) -> None:
         """All facts were taken."""
-        self._compare(self._revisions.end())
-        for property_ in self.properties:
-            property_.end()
+        self._close()
+        self._check_timed(float("inf"))
+        for method in self._methods("end"):
+            method()
+        self.findings.end()
 
-    def _compare(self, revisions: Iterable[Revision]) -> None:
-        for revision in revisions:
-            for method in self._revision:
-                method(revision)
+    def _merge(self, sighting: Sighting) -> None:
+        """Add a sighting to its version."""
+        request, at = sighting.request, sighting.at
+        version = self._known(sighting) if self._open else None
+        if version is None:
+            life = Life(sighting.resource, sighting.name, sighting.uid)
+            version = Version(at, life, sighting, sighting, sighting.change, sighting, at)
+            self._open.append(version)
+        if sighting.source == WRITE:
+            if version.write is None:
+                version.write = request
+            elif request is not None:
+                _add_write(version, version.write, request)
+        else:
+            version.witness = version.witness or sighting
+            if sighting.stream != NO_STREAM:
+                version.streams += (sighting.stream,)
+                version.follows = version.follows or sighting.follows
+            if sighting.until > version.until:
+                version.until, version.listed = sighting.until, sighting
+        if request is None:
+            return
+        # A write that changes nothing has read the version that it returns.
+        if not (request.is_new or sighting.change & DELETED) and (version.read is None or request.began > version.read.began):
+            version.read = request
+        if request.verb != "list" and (later := self._clocks.take(request)):
+            for method in self._methods("overtaken"):
+                method(request, later)
 
-    def _methods(self, name: str) -> Methods:
-        return [method for property_ in self.properties if (method := getattr(property_, name, None))]
+    def _known(self, sighting: Sighting) -> Version | None:
+        """Compare a sighting with the earlier ones of its revision. Returns the version of its object, if they have one."""
+        for version in self._open:
+            if _is_same_object(version, sighting):
+                for method in self._methods("sighted_again"):
+                    method(version, sighting)
+                _refine(version, sighting)
+                return version
+        for method in self._methods("shared"):
+            method(self._open[0], sighting)
+        return None
 
-    def _by_resource(self, name: str) -> dict[str, Methods]:
-        """The methods with this name of the properties of each resource."""
-        resources = {resource for property_ in self.properties for resource in property_.resources}
-        return {
-            resource: [
-                method
-                for property_ in self.properties
-                if resource in property_.resources and (method := getattr(property_, name, None))
-            ]
-            for resource in resources
-        }
+    def _close(self) -> None:
+        """All sightings of the current revision were taken."""
+        history = self.history
+        for version in self._open:
+            fullest = version.fullest
+            decode, methods = self._for_resource(version.life.resource)
+            try:
+                if fullest.content and fullest.form != PARTIAL:
+                    version.object = decode(fullest.content)
+                known = history.append(version)
+                for method in methods:
+                    method(version, known)
+            except ERRORS as error:
+                raise Malformed(fullest.place, f"{version.what}: {error}") from error
+            if version.change & DELETED:
+                history.retire(version.life)
+        self._open = []
+        while self._listings:
+            listing = self._listings.pop()
+            for method in self._methods("listed"):
+                method(listing)
+        passed = self._clocks.now - CLOCKS_DIFFER_S - self._clocks.shown_s
+        if self._agenda.next < passed or (self._outcome is not None and self._outcome.ended < passed):
+            self._check_timed(passed)
+
+    def _check_timed(self, time: float) -> None:
+        """Check the responses that ended before a time. The history has now passed the revisions at which they took effect."""
+        while (outcome := self._outcome) is not None and outcome.ended < time:
+            self._outcome = next(self._outcomes, None)
+            window = self.history.window(outcome.request)
+            for method in self._methods("responded", outcome.resource):
+                method(outcome, window)
+        self._agenda.run_until(time)
 
 
-def _is_same(first: Write | Shown | Stored, fact: Write | Shown | Stored) -> bool:
-    """Whether facts are about the same object. Keys of etcd do not always show the resource."""
-    return first.name == fact.name and (first.resource == fact.resource or isinstance(fact, Stored))
+def _is_same_object(version: Version, sighting: Sighting) -> bool:
+    """Neither the keys of etcd nor the kinds of objects always tell the resource."""
+    life = version.life
+    if life.name != sighting.name:
+        return False
+    return (
+        life.resource == sighting.resource
+        or life.uid == sighting.uid != ""
+        or (sighting.source == ETCD) != (version.first.source == ETCD)
+    )
+
+
+def _add_write(version: Version, first: Request, second: Request) -> None:
+    """Of the writes that return one version, all but one have changed nothing, or are that one in the log of its client."""
+    if (second.actor != NO_ACTOR, second.is_new, -second.ended) > (first.actor != NO_ACTOR, first.is_new, -first.ended):
+        version.write, first, second = second, second, first
+    known = [(each.expected, each.expected_uid) for each in (first, *version.others)]
+    if (second.expected, second.expected_uid) not in known:
+        version.others += (second,)
+
+
+def _refine(version: Version, sighting: Sighting) -> None:
+    """Keep what a further sighting adds. Where it contradicts the earlier ones, they count."""
+    if version.first.source == ETCD and sighting.source != ETCD:
+        version.life.resource = sighting.resource
+    version.life.uid = version.life.uid or sighting.uid
+    if 0 != version.change & sighting.change != version.change:
+        version.change, version.typed = version.change & sighting.change, sighting
+    if sighting.content and (not version.fullest.content or version.fullest.form == PARTIAL):
+        version.fullest = sighting

@@ -26,7 +26,6 @@ class Lines:
 
     def __init__(self, path: str, reader: Any) -> None:
         self._decode: Callable[[bytes], Any] = reader.decode
-        self._skipped = b"\n", *reader.skipped
         self._explained = LineDecoder[Any](path, reader.type)
         self.number = 1
         self.events = 0
@@ -36,8 +35,8 @@ class Lines:
         """One value for each line; None for those without an event. Raises InvalidInput."""
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
         try:
-            decode, skipped = self._decode, self._skipped
-            decoded = [None if line.startswith(skipped) else decode(line) for line in lines]
+            decode = self._decode
+            decoded = [None if line == b"\n" else decode(line) for line in lines]
         except ERRORS:
             decoded = [self._cleaned(line, number) for number, line in enumerate(lines, self.number)]
         self.number += len(lines)

@@ -1,51 +1,23 @@
-"""Reads objects of the API: how they are named, and those parts of their states that properties are about."""
+"""Objects of the API: how they are named, and the fields that rules are about."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any
 
 import msgspec
 from msgspec import Raw, Struct
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import Heartbeat, Lease, Node, Pod, Quota, Service, State
-
-UNREACHABLE = "node.kubernetes.io/unreachable"
-NOTHING = Raw(b"{}")
-
-
-class Metadata(Struct, gc=False):
-    name: str = ""
-    namespace: str = ""
-    uid: str = ""
-    resourceVersion: str = ""  # noqa: N815 - as the API names it
-    deletionTimestamp: str | None = None  # noqa: N815
-    deletionGracePeriodSeconds: int | None = None  # noqa: N815
-    finalizers: Raw = Raw(b"")
-
-
-class Object(Struct):
-    """Any object. Its states are decoded only where a property is about them."""
-
-    kind: str = ""
-    apiVersion: str = ""  # noqa: N815
-    metadata: Metadata | None = None
-    spec: Raw = NOTHING
-    status: Raw = NOTHING  # a text in a Status
-    details: Raw = NOTHING  # in the Status that answers a deletion
+EVENTS = "events"
+"""Events are often kept in another etcd, so their versions are not compared with those of other resources."""
+NODE_LEASES = "kube-node-lease"
+TERMINAL = ("Succeeded", "Failed")
+"""The phases in which a pod uses no resources any more."""
 
 
 def version_of(text: str) -> int:
     """A resourceVersion as a number, or 0 if it is not one."""
     return int(text) if text.isdecimal() and len(text) < 19 else 0
-
-
-def is_removed(metadata: Metadata) -> bool:
-    """Whether a deletion with this answer has removed the object, not only marked it."""
-    if metadata.deletionTimestamp is None:
-        return True
-    return metadata.deletionGracePeriodSeconds == 0 and len(metadata.finalizers) == 0
 
 
 @lru_cache(maxsize=1024)
@@ -66,98 +38,169 @@ def resource_of(kind: str, api_version: str) -> str:
     return resource_named(name, api_version.rpartition("/")[0])
 
 
-# ---- states
+def described(resource: str, name: str) -> str:
+    """An object in a sentence."""
+    return f"{resource} {name.removeprefix('/')}"
 
 
-class _Lease(Struct):
-    holderIdentity: str | None = None  # noqa: N815
-    leaseDurationSeconds: int | None = None  # noqa: N815
-    renewTime: str | None = None  # noqa: N815
-    leaseTransitions: int | None = None  # noqa: N815
+class Fields(Struct, rename="camel", gc=False, frozen=True):
+    """A part of an object."""
 
 
-class _Pod(Struct):
-    nodeName: str = ""  # noqa: N815
+class Metadata(Fields, frozen=True):
+    name: str = ""
+    namespace: str = ""
+    uid: str = ""
+    resource_version: str = ""
+    generation: int = 0
+    creation_timestamp: str | None = None
+    deletion_timestamp: str | None = None
+    deletion_grace_period_seconds: int | None = None
+    finalizers: tuple[str, ...] | None = None
+    continue_: str = msgspec.field(default="", name="continue")
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the object is being deleted, and neither a finalizer nor a grace period keeps it."""
+        return self.deletion_timestamp is not None and not self.finalizers and not self.deletion_grace_period_seconds
 
 
-class _Service(Struct):
-    clusterIP: str = ""  # noqa: N815
-    clusterIPs: tuple[str, ...] = ()  # noqa: N815
+class Object(Fields, frozen=True):
+    """Any object. Those of the resources below have more."""
+
+    metadata: Metadata = Metadata()
 
 
-class _Taint(Struct):
+class Document(Fields, frozen=True):
+    """The body of a response or an event: an object, a list or a Status."""
+
+    kind: str = ""
+    api_version: str = ""
+    metadata: Metadata = Metadata()
+    items: Raw = Raw(b"")
+    details: Raw = Raw(b"")
+
+
+class LeaseSpec(Fields, frozen=True):
+    """`lease_transitions` is counted only where the holder is elected."""
+
+    holder_identity: str | None = None
+    lease_duration_seconds: int | None = None
+    renew_time: str | None = None
+    lease_transitions: int | None = None
+
+
+class Lease(Object, frozen=True):
+    spec: LeaseSpec = LeaseSpec()
+
+
+Quantities = dict[str, str | int | float]
+
+
+class Container(Fields, frozen=True):
+    resources: Raw = Raw(b"")
+    restart_policy: str | None = None
+
+
+class PodSpec(Fields, frozen=True):
+    init_containers: tuple[Container, ...] | None = None
+    containers: tuple[Container, ...] | None = None
+    active_deadline_seconds: int | None = None
+    node_name: str = ""
+    priority_class_name: str = ""
+    overhead: Quantities | None = None
+    resources: Raw = Raw(b"")
+
+
+class PodStatus(Fields, frozen=True):
+    phase: str = ""
+
+
+class Pod(Object, frozen=True):
+    spec: PodSpec = PodSpec()
+    status: PodStatus = PodStatus()
+
+
+class ServiceSpec(Fields, frozen=True):
+    cluster_ip: str = msgspec.field(default="", name="clusterIP")
+    cluster_ips: tuple[str, ...] | None = msgspec.field(default=None, name="clusterIPs")
+    type: str = ""
+
+
+class Service(Object, frozen=True):
+    spec: ServiceSpec = ServiceSpec()
+
+
+class ClaimSpec(Fields, frozen=True):
+    resources: Raw = Raw(b"")
+    storage_class_name: str | None = None
+
+
+class VolumeClaim(Object, frozen=True):
+    spec: ClaimSpec = ClaimSpec()
+
+
+class Taint(Fields, frozen=True):
     key: str
     effect: str = ""
-    timeAdded: str | None = None  # noqa: N815
+    time_added: str | None = None
 
 
-class _Node(Struct):
-    taints: tuple[_Taint, ...] | None = ()
+class NodeSpec(Fields, frozen=True):
+    taints: tuple[Taint, ...] | None = None
 
 
-class _Condition(Struct):
+class Condition(Fields, frozen=True):
     type: str
     status: str = ""
-    lastTransitionTime: str | None = None  # noqa: N815
+    last_transition_time: str | None = None
 
 
-class _NodeStatus(Struct):
-    conditions: tuple[_Condition, ...] | None = ()
+class NodeStatus(Fields, frozen=True):
+    conditions: tuple[Condition, ...] | None = None
+    allocatable: Quantities | None = None
 
 
-class _Quota(Struct):
-    hard: dict[str, str] = {}
-    used: dict[str, str] = {}
+class Node(Object, frozen=True):
+    spec: NodeSpec = NodeSpec()
+    status: NodeStatus = NodeStatus()
 
 
-def _decoder(type_: Any) -> Callable[[Raw], Any]:
-    return msgspec.json.Decoder(type_).decode
+class ScopeRequirement(Fields, frozen=True):
+    scope_name: str
+    operator: str = "Exists"
+    values: tuple[str, ...] | None = None
 
 
-_lease, _pod, _service, _node, _node_status, _quota = map(_decoder, (_Lease, _Pod, _Service, _Node, _NodeStatus, _Quota))
+class ScopeSelector(Fields, frozen=True):
+    match_expressions: tuple[ScopeRequirement, ...] | None = None
 
 
-def _lease_of(spec: Raw, _status: Raw) -> Lease | Heartbeat:
-    lease = _lease(spec)
-    seconds, renewed = lease.leaseDurationSeconds or 0, lease.renewTime or ""
-    if lease.leaseTransitions is None:  # it is counted only where the holder is elected
-        return Heartbeat(seconds, renewed)
-    return Lease(lease.holderIdentity or "", seconds, renewed, lease.leaseTransitions)
+class QuotaSpec(Fields, frozen=True):
+    scopes: tuple[str, ...] | None = None
+    scope_selector: ScopeSelector | None = None
 
 
-def _pod_of(spec: Raw, _status: Raw) -> Pod:
-    return Pod(_pod(spec).nodeName)
+class QuotaStatus(Fields, frozen=True):
+    hard: Quantities | None = None
+    used: Quantities | None = None
 
 
-def _service_of(spec: Raw, _status: Raw) -> Service:
-    service = _service(spec)
-    addresses = service.clusterIPs or (service.clusterIP,)
-    return Service(tuple([each for each in addresses if each not in ("", "None")]))
+class Quota(Object, frozen=True):
+    spec: QuotaSpec = QuotaSpec()
+    status: QuotaStatus = QuotaStatus()
 
 
-def _node_of(spec: Raw, status: Raw) -> Node:
-    taints, conditions = _node(spec).taints or (), _node_status(status).conditions or ()
-    return Node(
-        next((each.timeAdded or "" for each in taints if each.key == UNREACHABLE and each.effect == "NoExecute"), None),
-        next((each.lastTransitionTime or "" for each in conditions if (each.type, each.status) == ("Ready", "Unknown")), None),
-    )
+decode_document = msgspec.json.Decoder(Document).decode
+decode_object = msgspec.json.Decoder(Object).decode
+decode_lease = msgspec.json.Decoder(Lease).decode
 
-
-def _quota_of(_spec: Raw, status: Raw) -> Quota:
-    quota = _quota(status)
-    return Quota(quota.hard, quota.used)
-
-
-_STATES: dict[str, Callable[[Raw, Raw], State]] = {
-    "leases": _lease_of,
-    "pods": _pod_of,
-    "services": _service_of,
-    "nodes": _node_of,
-    "resourcequotas": _quota_of,
+_TYPES: dict[str, type[Object]] = {
+    "leases": Lease,
+    "pods": Pod,
+    "services": Service,
+    "nodes": Node,
+    "resourcequotas": Quota,
+    "persistentvolumeclaims": VolumeClaim,
 }
-
-
-def state_of(resource: str, object_: Object) -> State | None:
-    """The state of an object, or None if no property is about its resource. Raises ValidationError."""
-    decode = _STATES.get(resource)
-    return decode(object_.spec, object_.status) if decode else None
+DECODERS: dict[str, Callable[[bytes], Object]] = {name: msgspec.json.Decoder(type_).decode for name, type_ in _TYPES.items()}

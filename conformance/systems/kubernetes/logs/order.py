@@ -12,8 +12,9 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
 
-IN_MEMORY = 75_000
-BATCH = 1_000
+IN_MEMORY = 32 << 20
+"""The bytes of log whose facts are sorted in memory."""
+BATCH = 200
 """Facts that are written and read at a time."""
 
 AnyFact = TypeVar("AnyFact", bound=Fact)
@@ -28,14 +29,16 @@ class Ordered(Generic[AnyFact]):
 
     def __init__(self, field: str, in_memory: int = IN_MEMORY) -> None:
         self._key = attrgetter(field)
-        self._in_memory = in_memory
+        self._in_memory, self._size = in_memory, 0
         self._facts: list[AnyFact] = []
         self._runs: list[_Run] = []
         self._file: BinaryIO | None = None
 
-    def add(self, facts: Iterable[AnyFact]) -> None:
+    def add(self, facts: Iterable[AnyFact], size: int) -> None:
+        """Add the facts from so many bytes of a log."""
         self._facts += facts
-        if len(self._facts) >= self._in_memory:
+        self._size += size
+        if self._size >= self._in_memory and self._facts:
             self._save()
 
     def __iter__(self) -> Iterator[list[AnyFact]]:
@@ -52,7 +55,7 @@ class Ordered(Generic[AnyFact]):
         self._file = self._file or TemporaryFile(prefix="kubeproof-")  # noqa: SIM115 - it is removed with this object
         self._facts.sort(key=self._key)
         self._runs.append(_Run(len(self._runs), self._facts, self._key, self._file))
-        self._facts = []
+        self._facts, self._size = [], 0
 
 
 class _Run:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import msgspec
@@ -11,7 +11,7 @@ from msgspec import Raw, Struct
 from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
-from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.watches import WatchReader
 
 SYSTEM = "kubernetes"
@@ -44,10 +44,9 @@ class RunReader:
 
     type = RunLine
     decode = msgspec.json.Decoder(RunLine).decode
-    skipped = ()
 
-    def __init__(self, clocks: Iterator[int], streams: Streams) -> None:
-        self._clocks, self._streams = clocks, streams
+    def __init__(self, context: Context) -> None:
+        self._context = context
         self._readers: dict[tuple[str, str], Any] = {}
 
     def facts(self, place: int, line: RunLine) -> Sequence[Fact]:
@@ -57,6 +56,6 @@ class RunReader:
             return ()
         reader = self._readers.get((line.action, line.actor))
         if reader is None:
-            reader = self._readers[line.action, line.actor] = kind(self._clocks, self._streams)
+            reader = self._readers[line.action, line.actor] = kind(self._context)
         found: Sequence[Fact] = reader.facts(place, reader.decode(line.args))
         return found

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, count
+from itertools import chain
 from typing import Any, NamedTuple, Protocol
 
 import msgspec
@@ -11,13 +11,12 @@ from msgspec import Raw
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
-from kubeproof.conformance.systems.kubernetes.logs.clocks import UNKNOWN_CLOCK
 from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
-from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
-from kubeproof.conformance.systems.kubernetes.logs.lines import CUT, Lines
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed
+from kubeproof.conformance.systems.kubernetes.logs.lines import CUT, ERRORS, Lines
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.runs import RunReader, is_header
 from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
 from kubeproof.conformance.systems.kubernetes.logs.watches import ListReader, StreamReader, WatchReader, is_list, one_line_each
@@ -29,7 +28,7 @@ LINES = 1 << 32
 class Reader(Protocol):
     """Reads the lines of one kind of file.
 
-    Its class has their `type`, `decode` for one line, and how those begin that are `skipped`.
+    Its class has their `type`, and `decode` for one line.
     """
 
     def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
@@ -95,18 +94,17 @@ class Sources:
     def are_several(self) -> bool:
         return len(self._sources) > 1
 
-    def facts(self, streams: Streams) -> Iterator[list[Fact]]:
-        """The facts of all files, in blocks."""
-        clocks = count(UNKNOWN_CLOCK + 1)
+    def facts(self, context: Context) -> Iterator[tuple[list[Fact], int]]:
+        """The facts of all files, in blocks, each with its size in the file."""
         for number, source in enumerate(self._sources):
-            reader: Reader = source.reader(clocks, streams)
+            reader: Reader = source.reader(context)
             lines = Lines(source.path, source.reader)
             try:
                 for block in source.blocks:
                     first, before = lines.number, lines.events
                     events = lines.decoded(block)
                     self.events += lines.events - before
-                    yield self._read(reader, number * LINES + first, events, streams)
+                    yield self._read(reader, number * LINES + first, events, context.streams), len(block)
             except Incomplete:
                 lines.cut.append(lines.number)
                 lines.number += 1
@@ -128,9 +126,8 @@ class Sources:
                     streams.interrupt()
                 elif event is not None:
                     found += read(place, event)
-        except msgspec.MsgspecError as error:
-            path, line = self.place(place)
-            raise InvalidInput(path, line, str(error)) from error
+        except ERRORS as error:
+            raise Malformed(place, str(error)) from error
         return found
 
 

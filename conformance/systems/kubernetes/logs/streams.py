@@ -1,119 +1,146 @@
-"""Streams of watch events: what each has shown, and between which versions it has shown everything."""
+"""Streams of watch events: what each has delivered, and between which versions it has delivered everything."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import Shown
+from kubeproof.conformance.systems.kubernetes.logs.facts import Sighting
 
 REMEMBERED = 10_000
 """So many removed objects are remembered by each stream."""
+EVERYTHING = "*"
+"""The resource of a stream of etcd."""
+PRINTED = "PRINTED"
+"""The type of an event that kubectl has printed without its type."""
 
 
 class Span(NamedTuple):
-    """A stream has shown every change after version `begin`, up to `end`."""
+    """A stream has delivered every change after version `begin`, up to `end`."""
 
-    stream: int
     begin: int
     end: int
+    stream: int
+
+
+class Delivered(NamedTuple):
+    """The last event of an object in a stream."""
+
+    at: int
+    place: int
+    uid: str
 
 
 class Stream:
-    """A list and the watches that continue it.
+    """A list and the watches that continue it. It `shows_all` objects of its resource if it is known to have no selector.
 
     `latest`, `bookmarked` and `resumed` are the greatest versions of its events, of its bookmarks, and from which its watch has
-    continued. `objects` has the latest version of each object by its uid, `removed` the last events of removed objects.
+    continued. `objects` and `removed` have the last event of each name. It `is_listed` while `objects` has all that exist.
     """
 
-    def __init__(self, number: int, name: str, resource: str, shows_all: bool, check: Callable[[Stream, Shown], None]) -> None:
+    def __init__(self, number: int, name: str, resource: str, shows_all: bool, check: Check) -> None:
         self.number, self.name, self.resource, self.shows_all = number, name, resource, shows_all
+        self.declared_namespace = ""
+        self._namespaces: set[str] = set()
         self._check = check
-        self.objects: dict[str, int] = {}
-        self.removed: dict[str, Shown] = {}
+        self.objects: dict[tuple[str, str], Delivered] = {}
+        self.removed: dict[tuple[str, str], Delivered] = {}
         self.spans: list[Span] = []
         self.begin = self.latest = self.bookmarked = self.resumed = 0
         self.bookmark_place = self.latest_place = 0
+        self.is_listed = False
         self.is_sorted = False
         """Whether all events are in order from now on. A watch may begin with the present objects, in any order."""
 
-    def restart(self, version: int, shown: Iterable[Shown] = ()) -> None:
-        """A list: changes before it may be missing."""
+    @property
+    def namespace(self) -> str:
+        """The namespace to which the stream is limited, if it is."""
+        return self.declared_namespace or likely_namespace(self.resource, self._namespaces)
+
+    def restart(self, version: int, items: Iterable[Sighting] | None = None) -> None:
+        """The stream starts again from a version, with the items of a list if there is one."""
         self._end_span()
-        self.objects = {each.uid: each.at for each in shown}
-        for uid in self.objects.keys() & self.removed.keys():
-            del self.removed[uid]
+        self.objects = {(each.resource, each.name): Delivered(each.at, each.place, each.uid) for each in items or ()}
+        self._note_namespaces(name for _, name in self.objects)
+        self.removed = {}
         self.begin = self.latest = self.resumed = version
         self.bookmarked = self.bookmark_place = self.latest_place = 0
-        self.is_sorted = True
+        self.is_sorted, self.is_listed = version > 0, items is not None
 
     def interrupt(self) -> None:
         """The recording lacks a line, which may have been of this stream."""
         self._end_span()
-        self.begin = 0
+        self.begin, self.is_listed = 0, False
+        self.objects, self.removed = {}, {}
 
     def resume(self, version: int) -> None:
-        """A new watch shows the changes after a version, again if it is an old one."""
-        if 0 < version < max(self.latest, self.bookmarked):
+        """A new watch delivers the changes after a version, again if it is an old one. Without one it begins with all objects."""
+        if not version or version < max(self.latest, self.bookmarked):
             self.restart(version)
-            self.removed = {}
-        elif version:
+        else:
             self.resumed, self.is_sorted = version, True
             self.begin = self.begin or version
 
     def bookmark(self, version: int, place: int) -> None:
-        """All changes up to a version have been shown."""
+        """All changes up to a version have been delivered."""
         if version > self.bookmarked:
             self.bookmarked, self.bookmark_place = version, place
         self.is_sorted = True
 
-    def has_shown(self, shown: Shown) -> bool:
-        """Whether this is the last event of its object again."""
-        removed = self.removed.get(shown.uid)
-        return shown.at == (removed.at if removed else self.objects.get(shown.uid))
+    def last_of(self, event: Sighting) -> Delivered | None:
+        """The last event with the name of this one."""
+        key = event.resource, event.name
+        return self.objects.get(key) or self.removed.get(key)
 
-    def take(self, shown: Shown) -> None:
+    def take(self, type_: str, event: Sighting) -> None:
         """Check an event, and take it into account."""
-        self.is_sorted = self.is_sorted or shown.event in ("MODIFIED", "DELETED")
-        self._check(self, shown)
-        if shown.removed:
-            self.objects.pop(shown.uid, None)
-        if shown.event == "DELETED":
-            self.removed[shown.uid] = shown
-            if len(self.removed) > REMEMBERED:
-                del self.removed[next(iter(self.removed))]
-        elif not shown.removed:
-            self.objects[shown.uid] = shown.at
-            self.removed.pop(shown.uid, None)
-        self.reach(shown.at, shown.place)
-
-    def reach(self, version: int, place: int) -> None:
-        """A change is shown, and none before it is missing."""
-        self.begin = self.begin or version - 1
-        if version >= self.latest:
-            self.latest, self.latest_place = version, place
+        self.is_sorted = self.is_sorted or type_ in ("MODIFIED", "DELETED")
+        self._check(self, type_, event)
+        key, delivered = (event.resource, event.name), Delivered(event.at, event.place, event.uid)
+        self._note_namespaces((event.name,))
+        self.objects.pop(key, None)
+        self.removed.pop(key, None)
+        (self.removed if type_ == "DELETED" else self.objects)[key] = delivered
+        if len(self.removed) > REMEMBERED:
+            del self.removed[next(iter(self.removed))]
+        if self.is_sorted:
+            self.begin = self.begin or event.at - 1
+        if event.at >= self.latest:
+            self.latest, self.latest_place = event.at, event.place
 
     def all_spans(self) -> list[Span]:
         """Between which versions nothing may be missing."""
         self._end_span()
-        return self.spans
+        return self.spans if self.shows_all else []
+
+    def _note_namespaces(self, names: Iterable[str]) -> None:
+        if len(self._namespaces) < 2:
+            self._namespaces.update(name.partition("/")[0] for name in names)
 
     def _end_span(self) -> None:
         end = max(self.latest, self.bookmarked, self.resumed)
         if self.begin and end > self.begin:
-            self.spans.append(Span(self.number, self.begin, end))
+            self.spans.append(Span(self.begin, end, self.number))
             self.begin = end
 
 
-class Streams:
-    """All streams of a history. Each event is checked when it is taken."""
+def likely_namespace(resource: str, namespaces: set[str]) -> str:
+    """Recorders are rarely allowed to read all ConfigMaps or Secrets, and every cluster has some in several namespaces."""
+    return next(iter(namespaces)) if resource in ("configmaps", "secrets") and len(namespaces) == 1 else ""
 
-    def __init__(self, check: Callable[[Stream, Shown], None]) -> None:
+
+Check = Callable[[Stream, str, Sighting], None]
+
+
+class Streams:
+    """All streams of a recording. Each event is checked when it is taken."""
+
+    def __init__(self, check: Check) -> None:
         self._check = check
         self.opened: list[Stream] = []
 
     def open(self, name: str, resource: str, *, shows_all: bool = True) -> Stream:
-        """A new stream. Whether it `shows_all` changes of its resource is not known if it may have a selector."""
+        """A new stream."""
         self.opened.append(Stream(len(self.opened), name, resource, shows_all, self._check))
         return self.opened[-1]
 

@@ -3,83 +3,102 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 
 import msgspec
-from msgspec import Raw, Struct
+from msgspec import Raw, field
 
 from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Listing, Shown
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.bodies import NO_BODY
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Listing, Malformed, Request, Scope, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import (
-    NOTHING,
-    Metadata,
-    Object,
-    is_removed,
+    EVENTS,
+    Document,
+    Fields,
+    resource_named,
     resource_of,
-    state_of,
     version_of,
 )
-from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context, document_in, form_of, items_in, listed
+from kubeproof.conformance.systems.kubernetes.logs.streams import PRINTED, Stream, likely_namespace
 
-TYPES = ("ADDED", "MODIFIED", "DELETED", "PRINTED", "LEFT")
-"""kubectl prints objects without the type of the event: then it is one of the last two."""
+CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
+SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
+"""With a selector, an object is ADDED when it begins to match and DELETED when it ceases to."""
 
 
-class WatchLine(Struct):
+class WatchLine(Fields, frozen=True):
     """A line of a recording (docs/checking-kubernetes.md)."""
 
     kind: str
     stream: str = ""
-    t: str = ""
-    t0: str = ""
+    t: datetime | None = None
+    t0: datetime | None = None
     type: str = ""
-    object: Object | None = None
-    resourceVersion: str = ""  # noqa: N815 - as the API names it
-    param_resourceVersion: str = ""  # noqa: N815
-    items: tuple[Object, ...] = ()
+    object: Raw = NO_BODY
+    resource_version: str | None = None
+    wanted: str | None = field(default=None, name="param_resourceVersion")
+    namespace: str = ""
+    label_selector: str = ""
+    field_selector: str = ""
+    items: Raw = NO_BODY
 
 
 class WatchReader:
-    """Reads a recording, whose lines belong to several streams. Their order is checked at once."""
+    """Reads a recording, whose lines belong to several streams. Their order is checked immediately."""
 
     type = WatchLine
     decode = msgspec.json.Decoder(WatchLine).decode
-    skipped = ()
 
-    def __init__(self, clocks: Iterator[int], streams: Streams) -> None:
-        self._clock = next(clocks)
-        self._streams = streams
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add()
+        self._streams = context.streams
         self._open: dict[str, Stream] = {}
 
     def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
         """The facts in a line."""
+        if line.kind not in ("EVENT", "LIST", "WATCH"):
+            return ()
         stream = self._open.get(line.stream)
         if stream is None:
-            resource = line.stream.split("/")[1] if "/" in line.stream else ""
-            stream = self._open[line.stream] = self._streams.open(line.stream, resource)
-        version = version_of(line.resourceVersion)
-        if line.kind == "EVENT" and line.object is not None:
-            return _event(stream, place, line.type, line.object)
+            if "/" not in line.stream:
+                raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
+            stream = self._open[line.stream] = self._streams.open(line.stream, line.stream.split("/")[1])
+        if line.label_selector or line.field_selector:
+            stream.shows_all = False
+        stream.declared_namespace = line.namespace or stream.declared_namespace
+        if line.kind == "EVENT":
+            return _event(stream, place, line.type, bytes(line.object))
+        version = version_of(line.resource_version or "")
         if line.kind == "LIST":
             return self._list(stream, place, line, version)
-        if line.kind == "WATCH":
-            stream.resume(version)
+        stream.resume(version)
         return ()
 
     def _list(self, stream: Stream, place: int, line: WatchLine, version: int) -> Sequence[Fact]:
-        shown = [_shown(stream, place, "LISTED", each, version) for each in line.items]
-        stream.restart(version, shown)
-        if line.param_resourceVersion or not line.t0:
-            return shown
-        return [Listing(version, place, line.t0, line.t, self._clock), *shown]
+        if not version:
+            raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
+        items = items_in(line.items, stream.resource, place)
+        for item in items:
+            item.resource = _resource_in(stream, item.form)
+        stream.restart(version, items)
+        scope = Scope("", line.label_selector, line.field_selector)
+        listing = Listing(
+            version, place, stream.resource, None, scope, oldest=version_of(line.wanted or ""), stream=stream.number
+        )
+        if line.t0 and line.t and not line.wanted and stream.resource != EVENTS:
+            listing.request = Request(version, place, line.t0.timestamp(), line.t.timestamp(), self._clock, "list")
+        return listed(listing, items)
 
 
-class ListLine(Struct):
+class ListLine(Fields, frozen=True):
     """A list, and the times of call and return."""
 
-    t0: str
-    t1: str
-    resourceVersion: str  # noqa: N815 - as the API names it
-    items: tuple[Object, ...] = ()
+    t0: datetime
+    t1: datetime
+    resource_version: str
+    items: Raw = NO_BODY
 
 
 def is_list(value: Raw) -> bool:
@@ -95,51 +114,71 @@ class ListReader:
 
     type = dict[str, ListLine]
     decode = msgspec.json.Decoder(dict[str, ListLine]).decode
-    skipped = ()
 
-    def __init__(self, clocks: Iterator[int], streams: Streams) -> None:
-        self._clock, self._streams = next(clocks), streams
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add()
 
     def facts(self, place: int, line: dict[str, ListLine]) -> Sequence[Fact]:
         """The facts in a line."""
         found: list[Fact] = []
         for resource, each in line.items():
-            version, stream = version_of(each.resourceVersion), self._streams.open("a list", resource, shows_all=False)
-            found.append(Listing(version, place, each.t0, each.t1, self._clock))
-            found += [_shown(stream, place, "LISTED", item, version) for item in each.items if item.metadata]
+            if not (version := version_of(each.resource_version)):
+                raise Malformed(place, f"{resource}.resourceVersion: expected a number, got {each.resource_version!r}")
+            request = Request(version, place, each.t0.timestamp(), each.t1.timestamp(), self._clock, "list")
+            items = items_in(each.items, resource, place)
+            scope = Scope(likely_namespace(resource, {item.name.partition("/")[0] for item in items}))
+            found += listed(Listing(version, place, resource, None, scope, None if resource == EVENTS else request), items)
         return found
 
 
-class StreamLine(Struct):
-    """A watch event as a server sends it, or an object as kubectl prints it."""
-
-    type: str = ""
-    object: Object | None = None
+class _StreamLine(Fields, frozen=True):
+    type: str | None = None
+    object: Raw = NO_BODY
     kind: str = ""
-    apiVersion: str = ""  # noqa: N815 - as the API names it
-    metadata: Metadata | None = None
-    spec: Raw = NOTHING
-    status: Raw = NOTHING
 
 
 class StreamReader:
-    """Reads one watch, which may have a selector."""
+    """Reads one watch, which may have a selector: events as a server sends them, or objects as kubectl prints them."""
 
-    type = StreamLine
-    decode = msgspec.json.Decoder(StreamLine).decode
-    skipped = ()
+    type = Raw
+    decode = msgspec.json.Decoder(Raw).decode
+    _decode_line = msgspec.json.Decoder(_StreamLine).decode
 
-    def __init__(self, _clocks: Iterator[int], streams: Streams) -> None:
-        self._stream = streams.open("the watch", "", shows_all=False)
+    def __init__(self, context: Context) -> None:
+        self._stream = context.streams.open("the watch", "", shows_all=False)
+        self._printed: dict[str, int] = {}
+        """By uid, a hash of the object without its version."""
 
-    def facts(self, place: int, line: StreamLine) -> Sequence[Fact]:
+    def facts(self, place: int, raw: Raw) -> Sequence[Fact]:
         """The facts in a line."""
-        if line.object is not None:
-            return _event(self._stream, place, line.type, line.object)
-        if line.metadata is None:
+        line, content = self._decode_line(raw), bytes(raw)
+        if line.object and not line.kind:
+            return _event(self._stream, place, line.type or "", bytes(line.object))
+        document = document_in("object", content, place)
+        if document.kind.endswith("List") and document.items:
+            return _printed_items(document, place)
+        if document.kind == "Status":
             return ()
-        type_ = "LEFT" if line.metadata.deletionTimestamp and is_removed(line.metadata) else "PRINTED"
-        return _event(self._stream, place, type_, Object(line.kind, line.apiVersion, line.metadata, line.spec, line.status))
+        events = _event(self._stream, place, PRINTED, content)
+        for event in events:
+            # kubectl prints an object that leaves the watch once more, with the version at which it has left.
+            digest = hash(content.replace(b'"%d"' % event.at, b""))
+            if self._printed.pop(event.uid, None) == digest:
+                event.change, event.content = facts.LEFT, b""
+            else:
+                self._printed[event.uid] = digest
+            if document.metadata.is_final:
+                event.change |= facts.DELETED
+        return events
+
+
+def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
+    """Nothing says what a printed list has selected, so only its items count."""
+    items = items_in(list_.items, "", place)
+    for item in items:
+        own = document_in("items", item.content, place)
+        item.resource = resource_of(own.kind or list_.kind.removesuffix("List"), own.api_version or list_.api_version)
+    return items
 
 
 def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
@@ -158,21 +197,35 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
         raise Incomplete("the last object is cut off and was left out")
 
 
-def _event(stream: Stream, place: int, type_: str, object_: Object) -> Sequence[Fact]:
-    version = version_of(object_.metadata.resourceVersion) if object_.metadata else 0
+def _event(stream: Stream, place: int, type_: str, content: bytes) -> Sequence[Sighting]:
+    if type_ == "ERROR":
+        return ()
+    if type_ not in SELECTED_CHANGES and type_ != "BOOKMARK":
+        raise Malformed(place, f"type: expected ADDED, MODIFIED, DELETED, BOOKMARK or ERROR, got {type_!r}")
+    document = document_in("object", content or b"{}", place)
+    metadata = document.metadata
+    if not (at := version_of(metadata.resource_version)):
+        raise Malformed(place, f"object.metadata.resourceVersion: expected a number, got {metadata.resource_version!r}")
     if type_ == "BOOKMARK":
-        stream.bookmark(version, place)
+        stream.bookmark(at, place)
         return ()
-    if type_ not in TYPES or not version:
-        return ()
-    shown = _shown(stream, place, type_, object_, version)
-    stream.take(shown)
-    return (shown,)
+    resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
+    name, form = f"{metadata.namespace}/{metadata.name}", form_of(document)
+    event = Sighting(
+        at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form, stream=stream.number
+    )
+    if stream.shows_all and (stream.is_sorted or type_ != "ADDED"):
+        event.change = CHANGES.get(type_, event.change)
+    elif type_ == "DELETED":
+        event.content = b""  # it is the previous state, whatever the change was
+    elif type_ == "MODIFIED" and (last := stream.objects.get((resource, name))):
+        event.follows = last.at
+    stream.take(type_, event)
+    return (event,)
 
 
-def _shown(stream: Stream, place: int, type_: str, object_: Object, seen: int) -> Shown:
-    metadata = object_.metadata
-    assert metadata is not None
-    resource = stream.resource or resource_of(object_.kind, object_.apiVersion)
-    name, version = f"{metadata.namespace}/{metadata.name}", version_of(metadata.resourceVersion)
-    return Shown(version, place, stream.number, type_, resource, name, metadata.uid, seen, state_of(resource, object_))
+def _resource_in(stream: Stream, api_version: str) -> str:
+    """The name of a stream may lack the group of a custom resource."""
+    if stream.resource and "." not in stream.resource:
+        stream.resource = resource_named(stream.resource, api_version.rpartition("/")[0])
+    return stream.resource

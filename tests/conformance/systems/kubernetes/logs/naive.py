@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from datetime import datetime
-from itertools import combinations, groupby, pairwise
+from itertools import combinations, pairwise
 from typing import Any, NamedTuple
 
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs
@@ -57,14 +57,18 @@ def requests(logs: Logs, verb: str, resource: str = "") -> list[Any]:
 
 
 def bindings(logs: Logs) -> list[Any]:
-    return [line for line in requests(logs, "create", "pods") if "subresource" in line["objectRef"]]
+    return [line for line in requests(logs, "create", "pods") if line["objectRef"].get("subresource") == "binding"]
+
+
+def rejected(logs):
+    return [line for line in logs.audit if line["responseStatus"]["code"] >= 400]
 
 
 def writes(logs: Logs) -> list[Change]:
     """What the audit log has, without bindings."""
     found = []
     for line in logs.audit:
-        if line["verb"] in ("get", "list") or "subresource" in line["objectRef"]:
+        if line["verb"] in ("get", "list") or line in bindings(logs) + rejected(logs):
             continue
         answer = line["responseObject"]
         version, name, uid = named(answer)
@@ -143,7 +147,13 @@ def covering(logs: Logs, resource: str, version: int) -> list[str]:
 
 def revision_unique(logs: Logs) -> bool:
     everything = {(change.version, change.object) for change in [*writes(logs), *shown(logs)]}
-    return len({version for version, _ in everything}) < len(everything)
+    written = {(write.object, write.version) for write in writes(logs) if write.removed}
+    gets = [line["responseObject"] for line in requests(logs, "get")]
+    contents = {str(each): each for each in gets + [line["responseObject"] for line in logs.audit if line["verb"] != "list"]}
+    versions = [named(each)[:2] for each in contents.values() if "metadata" in each]
+    everything |= {(version, object_) for object_, version, _ in read(logs)}
+    is_read_deleted = any((object_, version) in written for object_, version, _ in read(logs))
+    return len({version for version, _ in everything}) < len(everything) or len(set(versions)) < len(versions) or is_read_deleted
 
 
 def revision_not_reused(logs: Logs) -> bool:
@@ -225,7 +235,7 @@ CHANGED = "ADDED", "MODIFIED", "DELETED"
 
 
 def _repeats(before: list[tuple[str, Change]], change: Change) -> bool:
-    same = [earlier for type_, earlier in before if type_ in CHANGED and earlier.uid == change.uid]
+    same = [earlier for type_, earlier in before if type_ in CHANGED and earlier.name == change.name]
     return bool(same) and same[-1].version == change.version
 
 
@@ -234,7 +244,23 @@ def _is_new(judge: Callable[[list[tuple[str, Change]], Change], bool]) -> Callab
 
 
 def _is_removed(before: list[tuple[str, Change]], change: Change) -> bool:
-    return any(type_ == "DELETED" and earlier.uid == change.uid for type_, earlier in before)
+    same = [(type_, earlier.uid) for type_, earlier in before if type_ in CHANGED and earlier.name == change.name]
+    return same[-1:] == [("DELETED", change.uid)]
+
+
+def has_wrong_type(logs):
+    """Whether a stream adds a name that it has, or changes one that it has not."""
+    for stream in logs.streams():
+        last = {}
+        for type_, change in [each for each in stream_of(logs, stream) if each[0] in CHANGED]:
+            was, earlier = last.get(change.name, ("DELETED", None))
+            is_other = earlier is not None and (
+                earlier.version == change.version or (was, earlier.uid) == ("DELETED", change.uid)
+            )
+            if (type_ == "ADDED") != (was == "DELETED") and not is_other:
+                return True
+            last[change.name] = type_, change
+    return False
 
 
 def watch_reliable(logs: Logs) -> bool:
@@ -243,7 +269,8 @@ def watch_reliable(logs: Logs) -> bool:
     kept |= {(object_, version) for object_, version, _ in read(logs)}
     kept |= {(write.object, write.sent) for write in writes(logs)}
     known = {(change.object, change.version) for change in [*writes(logs), *shown(logs)]}
-    return any(
+    known |= {(object_, version) for object_, version, _ in read(logs)}
+    return has_wrong_type(logs) or any(
         (object_, version) not in [(change.object, change.version) for change in events(logs, stream)]
         for object_, version in kept & known
         for stream in covering(logs, object_[0], version)
@@ -267,7 +294,8 @@ def bind_to_existing_node(logs: Logs) -> bool:
     everything = changes(logs)
     for line in bindings(logs):
         found = last(everything, 1 + last_write_before(logs, line), ("nodes", f"/{line['requestObject']['target']['name']}"))
-        if found and found.removed:
+        later = [write.version for write in writes(logs) if write.began > times(line)[1]]
+        if found.removed if found else later and covering(logs, "nodes", min(later) - 1):
             return True
     for before, after in steps(logs, "pods"):
         node = after.spec.get("nodeName")
@@ -285,12 +313,77 @@ def quota_never_exceeded(logs: Logs) -> bool:
         )
         if used > max(was, limit) and before.status["hard"] == after.status["hard"]:
             return True
+    for change in changes(logs):
+        now = state_at(logs, change.version)
+        quota, pods = now.get(("resourcequotas", "team/q")), [each for each in now if each[0] == "pods"]
+        is_created = change.resource == "pods" and change.object not in state_at(logs, change.version - 1)
+        if quota and is_created and len(pods) > int(quota.status["hard"]["pods"]):
+            return True
     return False
+
+
+def state_at(logs, version):
+    latest = {change.object: change for change in changes(logs) if change.version <= version}
+    return {object_: change for object_, change in latest.items() if not change.removed}
+
+
+def bind_within_capacity(logs):
+    """Each pod requests 600m, and each node has one processor."""
+    crowded = []
+    for before, after in steps(logs, "pods"):
+        node, now = after.spec.get("nodeName"), state_at(logs, after.version)
+        if (
+            node
+            and not before.spec.get("nodeName")
+            and any(
+                each.status for each in changes(logs) if each.object == ("nodes", f"/{node}") and each.version < after.version
+            )
+        ):
+            crowded.append(len([each for each in now.values() if each.spec.get("nodeName") == node]) > 1)
+    return any(crowded)
+
+
+def revisions_follow_time(logs):
+    """Only a log with requests of the API server itself is known to have the times of one machine."""
+    is_one = any(write.user == "system:apiserver" for write in writes(logs))
+    new = [write for write in writes(logs) if not write.removed]
+    return is_one and any(one.version > other.version and one.ended < other.began for one in writes(logs) for other in new)
+
+
+def metadata_never_goes_back(logs):
+    objects = [line["responseObject"]["metadata"] for line in logs.audit if "uid" in line["responseObject"].get("metadata", {})]
+    return any(one["uid"] == other["uid"] and one["generation"] > other["generation"] for one, other in combinations(objects, 2))
+
+
+def lease_transitions_counted(logs):
+    for before, after in elections(logs):
+        was, now = before.spec["holderIdentity"], after.spec["holderIdentity"]
+        allowed = (0,) if was == now else (1,) if was else (0, 1)
+        if now and after.spec["leaseTransitions"] - before.spec["leaseTransitions"] not in allowed:
+            return True
+    return False
+
+
+def rejection_is_justified(logs):
+    """It is known if the watches go on up to a later write, or if the logs have every revision since its deletion."""
+    wrong = []
+    for line in [line for line in rejected(logs) if line["responseStatus"]["code"] == 409]:
+        reference = line["objectRef"]
+        object_ = reference["resource"], f"{reference['namespace']}/{reference['name']}"
+        later = [write.version for write in writes(logs) if write.began > times(line)[1] and not write.removed]
+        if later and all(object_ not in state_at(logs, each) for each in range(last_write_before(logs, line), min(later))):
+            wrong.append(covering(logs, object_[0], min(later) - 1) or last(changes(logs), min(later), object_))
+    return any(wrong)
+
+
+def rejected_write_has_no_effect(logs):
+    names = {line["objectRef"]["name"] for line in rejected(logs) if line["responseStatus"]["code"] == 403}
+    return any(change.name.partition("/")[2] in names for change in shown(logs))
 
 
 def unique_cluster_ip(logs: Logs) -> bool:
     services: dict[str, str] = {}
-    for change in [change for change in changes(logs) if change.resource == "services"]:
+    for change in [change for change in changes(logs) if change.resource == "services" and change.spec]:
         if change.removed:
             services.pop(change.name, None)
         elif change.spec["clusterIP"] in [address for name, address in services.items() if name != change.name]:
@@ -328,17 +421,22 @@ def lease_takeover_after_expiry(logs: Logs) -> bool:
 
 
 def one_active_leader(logs: Logs) -> bool:
-    """A user that has begun a tenure writes something while the Lease is held in a tenure that another one has begun."""
+    """A user that holds the Lease at some time writes something while another one holds it."""
     everything = sorted(writes(logs), key=lambda write: write.version)
     leases = [write for write in everything if "leaseTransitions" in write.spec]
     actions = [(write.version, write.user, write.object) for write in everything]
     actions += [(last_write_before(logs, line) + 0.5, line["user"]["username"], ("", "")) for line in bindings(logs)]
     for version, user, object_ in actions:
-        for name in {lease.name for lease in leases} - {object_[1]}:
+        for name in {lease.name for lease in leases} if object_[0] != "leases" else ():
             earlier = [lease for lease in leases if lease.name == name and lease.version < version]
             held = [lease for lease in earlier if lease.spec["holderIdentity"]]
-            tenures = [next(tenure).user for _, tenure in groupby(held, key=lambda lease: lease.spec["holderIdentity"])]
-            if held and earlier[-1] is held[-1] and user in tenures[:-1] and user != tenures[-1]:
+            candidates = [each.user for each in leases if each.spec["holderIdentity"]]
+            if (
+                held
+                and earlier[-1] is held[-1]
+                and user in candidates
+                and user not in [each.user for each in leases if each.spec["holderIdentity"] == held[-1].spec["holderIdentity"]]
+            ):
                 return True
     return False
 
@@ -372,6 +470,12 @@ ORACLES: dict[str, Callable[[Logs], bool]] = {
     "delete_hits_uid": delete_hits_uid,
     "bind_once": bind_once,
     "bind_to_existing_node": bind_to_existing_node,
+    "bind_within_capacity": bind_within_capacity,
+    "revisions_follow_time": revisions_follow_time,
+    "metadata_never_goes_back": metadata_never_goes_back,
+    "lease_transitions_counted": lease_transitions_counted,
+    "rejection_is_justified": rejection_is_justified,
+    "rejected_write_has_no_effect": rejected_write_has_no_effect,
     "quota_never_exceeded": quota_never_exceeded,
     "unique_cluster_ip": unique_cluster_ip,
     "release_only_own": release_only_own,

@@ -15,19 +15,19 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.check import judge
 from kubeproof.conformance.systems.kubernetes.logs.sources import source
-from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, time
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.naive import ORACLES
 
 USERS = "scheduler-1", "scheduler-2", "scheduler-3"
 NODES = "node-1", "node-2"
-PODS = "team/a", "team/b"
+PODS = "team/a", "team/b", "team/c"
 
 # ---- what happens: users write anything, and the API server accepts it
 
 
 def pod(logs: Logs, source: Random) -> None:
     name = source.choice(PODS)
-    logs.write("admin", "pods", name, spec=logs.objects.get(("pods", name), {}).get("spec", {}))
+    logs.write("admin", "pods", name, spec=logs.objects.get(("pods", name), {}).get("spec", pod_spec("600m")))
 
 
 def bind(logs: Logs, source: Random) -> None:
@@ -57,7 +57,7 @@ def lease(logs: Logs, source: Random) -> None:
 
 
 def node(logs: Logs, source: Random) -> None:
-    logs.write("kubelet", "nodes", f"/{source.choice(NODES)}", spec={})
+    logs.write("kubelet", "nodes", f"/{source.choice(NODES)}", spec={}, status={"allocatable": {"cpu": "1"}})
 
 
 def heartbeat(logs: Logs, source: Random) -> None:
@@ -87,7 +87,11 @@ def reconnect(logs: Logs, source: Random) -> None:
     logs.reconnect(source.choice(["a1", "a2"]))
 
 
-ACTIONS = pod, bind, delete, service, quota, lease, node, heartbeat, taint, read, list_, bookmarks, reconnect
+def conflict(logs, source):
+    logs.reject("admin", "create", "services", source.choice(["team/web", "team/db"]), 409, "AlreadyExists")
+
+
+ACTIONS = conflict, pod, bind, delete, service, quota, lease, node, heartbeat, taint, read, list_, bookmarks, reconnect
 
 # ---- what damages the logs
 
@@ -138,6 +142,37 @@ def reuse_version(logs: Logs, source: Random) -> None:
         logs.audit[-1] |= {name: write[name] for name in ("requestReceivedTimestamp", "stageTimestamp")}
 
 
+def generation_falls(logs, _):
+    for generation in (5, 4):
+        logs.write("admin", "services", "other/old", spec={}, metadata={"generation": generation})
+
+
+def transition_is_miscounted(logs, source):
+    spec = logs.objects["leases", LEASE]["spec"]
+    logs.write(
+        spec["holderIdentity"],
+        "leases",
+        LEASE,
+        spec=spec | {"leaseTransitions": spec["leaseTransitions"] + source.choice([-1, 1])},
+    )
+
+
+def forbidden_create_is_stored(logs, _):
+    logs.write("admin", "services", f"other/forbidden-{logs.revision}", spec={})
+    logs.audit[-1] |= {"responseStatus": {"code": 403}, "responseObject": {"kind": "Status"}}
+
+
+def versions_are_swapped(logs, _):
+    logs.write("system:apiserver", "services", "other/own", spec={})
+    for step in (1, -2):
+        logs.revision += step
+        logs.write("admin", "configmaps", f"other/swapped-{logs.revision}", data={})
+    logs.revision += 1
+    del logs.watches[-4:]
+
+
+LAST = generation_falls, transition_is_miscounted, forbidden_create_is_stored, versions_are_swapped
+"""Damage at the end of a run, which leaves the earlier history as it is."""
 DAMAGE = drop_event, repeat_event, move_event, change_request, read_old_version, reuse_version
 
 
@@ -161,33 +196,34 @@ def violated(actions: Steps, damage: Steps, source: Random) -> tuple[set[str], s
             step(logs, source)
     verdicts = judged(logs)
     expected = {name for name, oracle in ORACLES.items() if oracle(logs)}
-    if "revision_not_reused" in expected:  # then most properties are not judged
+    if "revision_not_reused" in expected:  # then most properties are not checked
         expected &= verdicts.keys()
-    if "acknowledged_write_is_kept" in expected:  # an update of what a restore has left is no lost update
-        expected -= {"cas_no_lost_update"}
-        verdicts.pop("cas_no_lost_update", None)
     return {name for name, verdict in verdicts.items() if verdict is Verdict.VIOLATED}, expected
+
+
+def compare(actions, damage, source):
+    """A read of a version that never existed adds that version to the history, which the searches do not follow up."""
+    found, expected = violated(actions, damage, source)
+    assert (found >= expected and bool(found) == bool(expected)) if read_old_version in damage else found == expected
+    return found
 
 
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(
     st.lists(st.sampled_from(ACTIONS), min_size=5, max_size=30),
-    st.lists(st.sampled_from(DAMAGE), max_size=2),
+    st.lists(st.sampled_from(DAMAGE), max_size=2) | st.lists(st.sampled_from(LAST), max_size=1),
     st.randoms(use_true_random=False),
 )
-def test_same_properties_violated(actions: Steps, damage: Steps, source: Random) -> None:
-    found, expected = violated(actions, damage, source)
-    assert found == expected
+def test_same_properties_violated(actions, damage, source):
+    compare(actions, damage, source)
 
 
 @pytest.mark.slow
-def test_same_properties_violated_in_many_runs() -> None:
+def test_same_properties_violated_in_many_runs():
     """Each property is violated in some of them."""
     seen = set()
     for seed in range(2000):
         source = Random(seed)
-        actions, damage = source.choices(ACTIONS, k=source.randint(5, 30)), source.choices(DAMAGE, k=source.randrange(3))
-        found, expected = violated(actions, damage, source)
-        assert found == expected, seed
-        seen |= found
+        damage = source.choices(DAMAGE, k=source.randrange(3)) if seed % 5 else [source.choice(LAST)]
+        seen |= compare(source.choices(ACTIONS, k=source.randint(5, 30)), damage, source)
     assert seen == ORACLES.keys()

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
 from kubeproof.models import catalogue
-from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, story, time
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
 
 
 def judged(folder: Path, logs: Logs) -> Result:
@@ -54,7 +54,7 @@ def revision_not_reused(logs: Logs) -> None:
 
 
 def revision_unique(logs: Logs) -> None:
-    first, second = answers(logs, "create", "services")
+    first, second, *_ = answers(logs, "create", "services")
     second["responseObject"]["metadata"]["resourceVersion"] = first["responseObject"]["metadata"]["resourceVersion"]
     second["requestReceivedTimestamp"] = second["stageTimestamp"] = first["stageTimestamp"]
 
@@ -107,12 +107,14 @@ def bind_to_existing_node(logs: Logs) -> None:
         if line["requestObject"].get("target") == {"name": "node-2"}:
             line["requestObject"]["target"]["name"] = "node-7"
     for line in events(logs, "a1/pods") + events(logs, "a2/pods"):
-        if line["object"].get("spec") == {"nodeName": "node-2"}:
-            line["object"]["spec"] = {"nodeName": "node-7"}
+        if line["object"]["spec"].get("nodeName") == "node-2":
+            line["object"]["spec"]["nodeName"] = "node-7"
+    logs.watches.remove([line for line in logs.watches if line["kind"] == "LIST"][-1])
 
 
 def quota_never_exceeded(logs: Logs) -> None:
-    logs.write("apiserver", "resourcequotas", "team/q", status={"hard": {"pods": "2"}, "used": {"pods": "3"}})
+    logs.write("admin", "pods", "team/d", spec={})
+    logs.bookmarks()
 
 
 def unique_cluster_ip(logs: Logs) -> None:
@@ -130,8 +132,8 @@ def lease_takeover_after_expiry(logs: Logs) -> None:
 
 
 def one_active_leader(logs: Logs) -> None:
-    logs.write("admin", "pods", "team/d", spec={})
-    logs.bind("scheduler-2", "team/d", "node-1")
+    logs.write("admin", "pods", "other/d", spec={})
+    logs.bind("scheduler-2", "other/d", "node-1")
     logs.read("admin", "pods")
 
 
@@ -151,6 +153,37 @@ def acknowledged_write_is_kept(logs: Logs) -> None:
     logs.audit[-1]["responseObject"] = answers(logs, "create", "leases", LEASE)[0]["responseObject"]
 
 
+def bind_within_capacity(logs):
+    logs.write("admin", "pods", "other/big", spec=pod_spec("700m"))
+    logs.bind("scheduler-3", "other/big", "node-1")
+    logs.bookmarks()
+
+
+def revisions_follow_time(logs):
+    logs.revision += 1
+    logs.write("admin", "services", "team/first", spec={})
+    logs.revision -= 2
+    logs.write("admin", "services", "team/second", spec={})
+    del logs.watches[-4:]
+
+
+def metadata_never_goes_back(logs):
+    logs.write("admin", "services", "team/web", spec={}, metadata={"generation": 1})
+
+
+def lease_transitions_counted(logs):
+    logs.write("scheduler-3", "leases", LEASE, spec=logs.objects["leases", LEASE]["spec"] | {"leaseTransitions": 9})
+
+
+def rejection_is_justified(logs):
+    logs.reject("admin", "create", "services", "team/free", 409, "AlreadyExists")
+    logs.write("admin", "services", "team/other", spec={})
+
+
+def rejected_write_has_no_effect(logs):
+    answers(logs, "patch", "services")[0] |= {"responseStatus": {"code": 403}, "responseObject": {"kind": "Status"}}
+
+
 BUGS: dict[str, Callable[[Logs], None]] = {
     bug.__name__: bug
     for bug in (
@@ -165,15 +198,21 @@ BUGS: dict[str, Callable[[Logs], None]] = {
         delete_hits_uid,
         bind_once,
         bind_to_existing_node,
+        bind_within_capacity,
         quota_never_exceeded,
         unique_cluster_ip,
         release_only_own,
         lease_takeover_after_expiry,
         one_active_leader,
         no_evict_healthy,
+        acknowledged_write_is_kept,
         list_consistent,
         watch_reliable,
-        acknowledged_write_is_kept,
+        revisions_follow_time,
+        metadata_never_goes_back,
+        lease_transitions_counted,
+        rejection_is_justified,
+        rejected_write_has_no_effect,
     )
 }
 
@@ -183,7 +222,7 @@ def test_every_property_has_a_planted_bug() -> None:
 
 
 def test_guards_are_those_of_specifications() -> None:
-    for spec, action, guard in [each.guard for each in PROPERTIES]:
+    for spec, action, guard in [each.guard for each in PROPERTIES if each.guard]:
         catalogue.load(spec).guard(f"{action}.{guard}")  # raises LanguageError if there is none
 
 
@@ -202,7 +241,9 @@ def test_planted_bug(tmp_path: Path, name: str) -> None:
     assert result.property == name, result.message
     assert all(item["line"] for item in result.details["evidence"])
     guards = {each.id: each.guard for each in PROPERTIES}
-    assert all(tuple(each["guard"].values()) == guards[each["property"]] for each in result.details["violations"])
+    assert all(tuple(each.get("guard", {}).values()) == (guards[each["property"]] or ()) for each in result.details["violations"])
+    if guards[name] is None:
+        return
     spec, action, guard = guards[name]
     assert result.details["guard"] == {"spec": spec, "action": action, "guard": guard}
     assert lines_for_people(result)[2] == f"          rejected by {spec}.{action}: guard {guard} fails"
@@ -252,7 +293,7 @@ def test_the_clock_of_a_leader_is_ahead(tmp_path: Path, lost: str, pauses: int, 
 def test_the_page_lists_every_property() -> None:
     page = (Path(__file__).parents[5] / "docs/checking-kubernetes.md").read_text()
     table = page.partition("<!-- table: properties -->")[2].partition("<!-- end -->")[0]
-    assert table.splitlines()[3:] == [f"| `{each.id}` | {each.sentence} |" for each in PROPERTIES]
+    assert table.splitlines()[3:] == [f"| `{each.id}` | {each.sentence} | {each.needs} |" for each in PROPERTIES]
 
 
 @pytest.mark.parametrize(("silent_s", "verdict"), [(100, Verdict.HOLDS), (0, Verdict.VIOLATED)])

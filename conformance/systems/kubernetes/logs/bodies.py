@@ -1,0 +1,114 @@
+"""Reads the bodies of writes: their preconditions and options."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+from msgspec import Raw, Struct
+
+from kubeproof.conformance.systems.kubernetes.logs.objects import Fields
+
+NO_BODY = Raw(b"")
+
+
+class Body(Struct, gc=False):
+    """The `version` and `uid` that a write requires of the object, the node that is the `target` of a binding, and options."""
+
+    version: str = ""
+    uid: str = ""
+    target: str = ""
+    dry_run: bool = False
+    propagation: str | None = None
+    is_eviction: bool = False
+
+
+class _Preconditions(Fields, frozen=True):
+    uid: str | None = None
+    resource_version: str | None = None
+
+
+class _Object(Fields, frozen=True):
+    metadata: _Preconditions | None = None
+
+
+class _Target(Fields, frozen=True):
+    name: str = ""
+
+
+class _DeleteOptions(Fields, frozen=True):
+    preconditions: _Preconditions | None = None
+    dry_run: tuple[str, ...] | None = None
+    propagation_policy: str | None = None
+
+
+class _Created(_Object, frozen=True):
+    """Custom resources may have any value under the names of a Binding's and an Eviction's fields."""
+
+    kind: str = ""
+    target: Raw = NO_BODY
+    delete_options: Raw = NO_BODY
+
+
+class _Operation(Fields, frozen=True):
+    """A step of a JSON patch."""
+
+    op: str = ""
+    path: str = ""
+    value: Any = None
+
+
+class _NamespaceSpec(Fields, frozen=True):
+    finalizers: tuple[str, ...] | None = None
+
+
+class _Namespace(Fields, frozen=True):
+    spec: _NamespaceSpec = _NamespaceSpec()
+
+
+_changed = msgspec.json.Decoder(_Object | list[_Operation] | None).decode
+_created = msgspec.json.Decoder(_Created | None).decode
+_deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
+_preconditions = msgspec.json.Decoder(_Preconditions | None).decode
+_target = msgspec.json.Decoder(_Target).decode
+NOTHING_SENT, _NONE = Body(), _Preconditions()
+
+
+def body_of(raw: Raw, verb: str) -> Body:
+    """What a write has sent. Raises ValidationError."""
+    if not raw:
+        return NOTHING_SENT
+    if verb == "create":
+        return _creation(raw)
+    if verb in ("delete", "deletecollection"):
+        options = _deletion(raw) or _DeleteOptions()
+        wanted = options.preconditions or _NONE
+        return Body(wanted.resource_version or "", wanted.uid or "", "", bool(options.dry_run), options.propagation_policy)
+    sent = _changed(raw)
+    if isinstance(sent, list):
+        values = {each.path: each.value for each in sent if each.op in ("test", "replace", "add") and isinstance(each.value, str)}
+        return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""))
+    if sent is None or sent.metadata is None:
+        return NOTHING_SENT
+    return Body(sent.metadata.resource_version or "", sent.metadata.uid or "")
+
+
+def _creation(raw: Raw) -> Body:
+    sent = _created(raw)
+    if sent is None:
+        return NOTHING_SENT
+    if sent.kind == "Eviction":
+        return msgspec.structs.replace(body_of(sent.delete_options, "delete"), is_eviction=True)
+    if sent.kind in ("Binding", "") and sent.target:
+        return Body(uid=(sent.metadata or _NONE).uid or "", target=_target(sent.target).name)
+    return NOTHING_SENT
+
+
+def deleted_uid(details: Raw) -> str:
+    """The uid in the Status with which a server responds to a deletion."""
+    return ((_preconditions(details) if details else None) or _NONE).uid or ""
+
+
+def has_finalizers_in_spec(resource: str, content: bytes) -> bool:
+    """Whether this is a Namespace whose content is still being deleted."""
+    return resource == "namespaces" and bool(msgspec.json.decode(content, type=_Namespace).spec.finalizers)

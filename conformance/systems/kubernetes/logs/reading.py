@@ -1,0 +1,104 @@
+"""What the readers of all kinds of logs share: their context, and the meaning of lists and errors."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+from urllib.parse import parse_qsl
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.objects import Document, decode_document, version_of
+from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+
+STORED_SUBRESOURCES = frozenset(
+    {"", "status", "scale", "binding", "eviction", "finalize", "resize", "ephemeralcontainers", "approval"}
+)
+"""Requests to these read or write the object itself. Others, such as log and proxy, pass on the responses of other servers."""
+
+
+class Context(NamedTuple):
+    """What readers add to, beside the facts that they return."""
+
+    clocks: Clocks
+    streams: Streams
+    processes: Processes
+
+
+def document_in(field: str, content: bytes, place: int) -> Document:
+    """Decode a field of a line."""
+    try:
+        return decode_document(content)
+    except msgspec.ValidationError as error:
+        problem, _, path = str(error).partition(" - at `$")
+        raise Malformed(place, f"{field}{path.removesuffix('`')}: {problem[0].lower()}{problem[1:]}") from None
+
+
+def form_of(document: Document) -> str:
+    """The form of an object, or of the items of a list."""
+    return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") else document.api_version
+
+
+def options_of(uri: str) -> dict[str, str]:
+    """The query of a request."""
+    return dict(parse_qsl(uri.partition("?")[2])) if "?" in uri else {}
+
+
+def is_dry_run(uri: str) -> bool:
+    """Whether a request asks that nothing is stored."""
+    return "dryRun=" in uri and "dryRun" in options_of(uri)
+
+
+_items = msgspec.json.Decoder(list[Raw] | None).decode
+
+
+def items_in(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
+    """The items of a list."""
+    found = []
+    for index, item in enumerate((_items(raw) if raw else None) or ()):
+        content = bytes(item)
+        document = document_in(f"items[{index}]", content, place)
+        metadata = document.metadata
+        at, name = version_of(metadata.resource_version), f"{metadata.namespace}/{metadata.name}"
+        if at:
+            found.append(
+                Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or form_of(document))
+            )
+    return found
+
+
+def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighting]:
+    """The facts of a list whose items are known."""
+    listing.items = [(item.name, item.at) for item in items]
+    for item in items:
+        item.until, item.request = listing.at, listing.request
+    return [listing, *items]
+
+
+def listing_of(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
+    """A list, with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
+    scope = Scope(namespace, options.get("labelSelector", ""), options.get("fieldSelector", ""))
+    wanted, match = version_of(options.get("resourceVersion", "")), options.get("resourceVersionMatch")
+    is_latest = "resourceVersion" not in options and "continue" not in options
+    is_exact = match == "Exact" or (match is None and options.get("limit", "0") != "0")
+    return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, wanted * is_exact)
+
+
+def failure(verb: str, code: int, reason: str, message: str, name: str) -> str:
+    """What an error says about the object with this name, without its namespace."""
+    if not 400 <= code < 500 or code in (408, 499):  # the write may have been committed after the timeout
+        return facts.UNKNOWN
+    # Errors about the namespace, a quota or a resource that is not served have the same codes, and other messages.
+    is_about_it = not message or f'"{name}"' in message
+    if code == 404 and is_about_it and verb != "create":
+        return facts.NOT_FOUND
+    if code == 409 and is_about_it and verb == "create" and reason in ("AlreadyExists", ""):
+        return facts.EXISTS
+    if code == 409 and is_about_it and (not message or "the object has been modified" in message):
+        return facts.CONFLICT
+    return facts.REJECTED

@@ -1,0 +1,145 @@
+"""An accepted binding appears in its pod, once and permanently, and names a node that exists."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import Pod
+from kubeproof.conformance.systems.kubernetes.logs.properties import always
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+ONCE, EXISTING = "bind_once", "bind_to_existing_node"
+
+
+class Bindings(Rule):
+    resources = ("pods",)
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._unplaced: dict[tuple[str, str], Outcome] = {}
+        """By name and uid, the bindings of pods of which the logs have no version."""
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        pod, life = version.object, version.life
+        if type(pod) is not Pod or known is None or type(known.object) is not Pod:
+            return
+        was, node = known.object.spec.node_name, pod.spec.node_name
+        if was:
+            self.checked(ONCE)
+            if node != was:
+                reason = f"pod {life.name} is on {was}, and then on {node or 'no node'}"
+                lines = (known.place, f"{life.name} is on {was}"), (version.place, f"{life.name} is on {node or 'no node'}")
+                self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
+            return
+        if life.binding is not None:
+            self._check_after(version, life.binding, self.clocks.window(life.binding.request))
+        if node and self.history.coverage.names:
+            self._check_node(version, known, node)
+
+    def responded(self, outcome: Outcome, window: Window) -> None:
+        if outcome.result != facts.BOUND:
+            return
+        request, name = outcome.request, outcome.name
+        node = self.history.latest["nodes"].get(f"/{outcome.node}")
+        if node is None or node.life.is_retired or node.at > window.first:
+            self._check_deleted_node(outcome, window)
+        versions = self.history.versions("pods", name, window.first)
+        own = [each for each in versions if each.life.uid == outcome.uid or not outcome.uid]
+        if not own or own[-1].life is not own[0].life:
+            self._check_twice(self._unplaced.pop((name, outcome.uid), None), outcome)
+            if outcome.uid:
+                self._unplaced[name, outcome.uid] = outcome
+                if len(self._unplaced) > REMEMBERED:
+                    del self._unplaced[next(iter(self._unplaced))]
+            return
+        life = own[0].life
+        self._check_twice(life.binding or self._unplaced.pop((name, outcome.uid), None), outcome)
+        life.binding = outcome
+        if own[0].at <= window.first and (was := node_of(own[0])):
+            self.violated(
+                ONCE,
+                f"pod {name} is bound to {outcome.node}, although it is on {was}",
+                (own[0].place, f"{name} is on {was}"),
+                (request.place, f"{name} is bound to {outcome.node} at {time_text(request.began)}"),
+                is_certain=partial(self.clocks.confirms, window._replace(before=None)),
+            )
+        for version in own:
+            self._check_after(version, outcome, window)
+
+    def _check_twice(self, first: Outcome | None, second: Outcome) -> None:
+        if first is None or (first.request.began, first.ended, first.node) == (second.request.began, second.ended, second.node):
+            return  # a line may be in a log twice
+        lines = [(each.request.place, f"{each.name} is bound to {each.node}") for each in (first, second)]
+        reason = f"pod {second.name} is bound to {first.node} and to {second.node}"
+        self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
+
+    def _check_after(self, version: Version, binding: Outcome, window: Window) -> None:
+        """A version has the node of the binding, unless it may have ended before that."""
+        node, request = node_of(version), binding.request
+        if node is None:
+            return
+        self.checked(ONCE)
+        if node == binding.node:
+            return
+        if node:
+            property_, state, is_certain = ONCE, f"is on {node}", always
+        else:
+            property_, state = "watch_reliable" if version.streams else "acknowledged_write_is_kept", "is on no node afterwards"
+            if version.change == facts.DELETED:
+                is_certain = always
+            elif version.read is not None and self.clocks.precedes(request, version.read):
+                is_certain = partial(self.clocks.precedes, request, version.read)
+            elif (
+                window.before is not None
+                and window.before.at > window.first
+                and self.history.lasted(version, window.before.at - 1)
+            ):
+                is_certain = partial(self.clocks.confirms, window._replace(after=None))
+            else:
+                return
+        self.violated(
+            property_,
+            f"pod {binding.name} is bound to {binding.node}, but {state}",
+            (request.place, f"it is bound to {binding.node} at {time_text(request.ended)}"),
+            (version.place, f"it {state} at resourceVersion {version.at}"),
+            is_certain=lambda: is_certain() and self.history.has_lost_nothing(),
+        )
+
+    def _check_node(self, version: Version, unbound: Version, node: str) -> None:
+        """A scheduler may not have observed yet that a node was just deleted, so only a node that never existed counts here."""
+        if not self.history.knows_all("nodes", unbound.at, version.at):
+            return
+        self.checked(EXISTING)
+        if f"/{node}" not in self.history.latest["nodes"]:
+            reason = f"pod {version.life.name} is bound to {node}, which does not exist"
+            self.violated(EXISTING, reason, (version.place, f"{version.life.name} is on {node}"))
+
+    def _check_deleted_node(self, binding: Outcome, window: Window) -> None:
+        request = binding.request
+        versions, are_all = self.history.during("nodes", f"/{binding.node}", window.first, window.last)
+        line = request.place, f"{binding.name} is bound to it at {time_text(request.began)}"
+        if are_all:
+            self.checked(EXISTING)
+        if are_all and not versions:
+            reason = f"pod {binding.name} is bound to {binding.node}, which does not exist"
+            self.violated(EXISTING, reason, line, is_certain=partial(self.clocks.confirms, window))
+        elif versions and all(each.life is versions[0].life for each in versions):
+            life = versions[0].life
+            deletion = versions[-1].write if life.removal else life.absence and life.absence.request
+            if deletion and deletion.verb == "delete" and request.began - deletion.ended > CLOCKS_DIFFER_S:
+                self.violated(
+                    EXISTING,
+                    f"pod {binding.name} is bound to {binding.node}, which was deleted",
+                    (deletion.place, f"{binding.node} is deleted at {time_text(deletion.ended)}"),
+                    line,
+                    is_certain=partial(self.clocks.precedes, deletion, request),
+                )
+
+
+def node_of(version: Version) -> str | None:
+    """The node of a pod; None if the logs do not have the content of this version."""
+    return version.object.spec.node_name if isinstance(version.object, Pod) else None

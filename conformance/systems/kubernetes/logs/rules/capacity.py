@@ -1,0 +1,84 @@
+"""The pods that are bound to a node request no more than it can allocate."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.amounts import ONE, Amounts, amounts, most, total_of, written
+from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import TERMINAL, Node, Object, Pod
+from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+ID = "bind_within_capacity"
+
+
+class Capacity(Rule):
+    """Only bindings are checked: a pod that is created with a node passes no scheduler, and its kubelet rejects it if need be.
+
+    A scheduler may not have observed such a pod until it runs, nor that a node has shrunk or a pod has grown.
+    """
+
+    resources = ("pods", "nodes")
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._allocatable: dict[str, Amounts] = {}
+        """By node, the most that it has had."""
+        self._ledgers: dict[str, Ledger] = defaultdict(Ledger)
+        self._nodes: dict[Life, str] = {}
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        new = version.object
+        if type(new) is Pod:
+            if new.spec.node_name:
+                self._take_pod(version, new, known.object if known is not None else None)
+        elif type(new) is Node and new.status.allocatable:
+            allocatable = self._allocatable.setdefault(version.life.name[1:], {})
+            allocatable |= most(allocatable, amounts(new.status.allocatable))
+
+    def _take_pod(self, version: Version, new: Pod, old: Object | None) -> None:
+        life, node = version.life, new.spec.node_name
+        if new.status.phase in TERMINAL:
+            self.retired(life)
+        elif life in self._nodes:
+            ledger = self._ledgers[self._nodes[life]]
+            claim = ledger.claims[life]
+            claim.version = version
+            if old is not None and new.metadata.generation != old.metadata.generation:
+                ledger.add(version, {name: min(each, claim.amounts.get(name, 0)) for name, each in _requests(new).items()})
+        elif version.change != facts.DELETED:
+            is_bound = type(old) is Pod and not old.spec.node_name
+            if is_bound or new.status.phase == "Running" or (old is None and version.change != facts.ADDED):
+                self._nodes[life] = node
+                self._ledgers[node].add(version, requests := _requests(new))
+                if is_bound and node in self._allocatable:
+                    self._check(version, node, requests)
+
+    def retired(self, life: Life) -> None:
+        if (node := self._nodes.pop(life, None)) is not None:
+            self._ledgers[node].remove(life)
+            if not self._ledgers[node].claims:
+                del self._ledgers[node]
+        elif life.resource == "nodes" and life.name[1:] not in self._ledgers:
+            self._allocatable.pop(life.name[1:], None)
+
+    def _check(self, version: Version, node: str, requests: Amounts) -> None:
+        self.checked(ID)
+        ledger, limits = self._ledgers[node], self._allocatable[node]
+        for resource in ledger.exceeded(requests, limits):
+            total, proven = ledger.totals[resource], ledger.proven(self.history, resource, version.at)
+            self.findings.suspected(
+                ID,
+                f"pod {version.life.name} overcommits {node}: "
+                f"its pods request {written(total)} {resource} of {written(limits[resource])}",
+                *ledger.evidence(resource, lambda claim: f"{claim.version.life.name} is on {node}"),
+                is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
+                lacks="recorded watch of pods",
+            )
+            return
+
+
+def _requests(pod: Pod) -> Amounts:
+    return total_of(pod.spec, "requests") | {"pods": ONE}

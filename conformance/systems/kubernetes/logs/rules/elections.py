@@ -1,0 +1,102 @@
+"""A Lease changes hands as client-go's leader election prescribes: when it has expired, or when its holder has released it."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import Lease, LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared, Tenure
+
+
+class Elections(Rule):
+    resources = ("leases",)
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._moments: dict[Life, Moment] = {}
+        """When each Lease was last changed."""
+        self._holders: dict[str, str] = {}
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        new, life = election_in(version), version.life
+        if new is None or not version.exists:
+            return
+        begin, self._moments[life] = self._moments.get(life), self.clocks.moment(version.write)
+        holder = new.holder_identity or ""
+        if version.write is not None and self._holders.get(life.name) != holder:
+            self._holders[life.name] = holder
+            self.tenures.append(Tenure(life.name, holder, version.write.ended))
+        if known is None or begin is None or (old := election_in(known)) is None:
+            return
+        is_direct = known is version.before and version.is_direct
+        self._check_transitions(version, new, known, old, is_direct)
+        if is_direct and old.holder_identity and not holder:
+            self._check_release(version, known, old.holder_identity)
+        elif is_direct and holder and holder != old.holder_identity:
+            self._check_takeover(version, new, known, old, begin)
+
+    def retired(self, life: Life) -> None:
+        self._moments.pop(life, None)
+
+    def _check_transitions(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, is_direct: bool) -> None:
+        was, now = old.holder_identity, new.holder_identity
+        counted = (new.lease_transitions or 0) - (old.lease_transitions or 0)
+        self.checked("lease_transitions_counted")
+        if not now:
+            return  # a release writes the count that its process remembers, and release_only_own tells if that is the holder
+        # One who takes a released Lease may have been its last holder.
+        least, most = int(bool(was) and was != now), int(was != now)
+        if counted < least or (is_direct and counted > most):
+            self.violated(
+                "lease_transitions_counted",
+                f"leaseTransitions of Lease {version.life.name} goes from {old.lease_transitions} to {new.lease_transitions}, "
+                + (f"while {now} keeps it" if was == now else f"when {now} takes it"),
+                (known.place, f"the holder is {was or 'nobody'} at resourceVersion {known.at}"),
+                (version.place, f"the holder is {now} at resourceVersion {version.at}"),
+                is_certain=self.history.has_lost_nothing,
+            )
+
+    def _check_release(self, version: Version, known: Version, holder: str) -> None:
+        name, write = version.life.name, version.write
+        if write is None or not write.actor or holder not in self.processes.holders.get(name, ()):
+            return
+        role = self.processes.role(write.actor, name)
+        if role is not None and holder in role.identities:
+            if role.has_rivals and not role.is_ambiguous:
+                self.checked("release_only_own")
+            return
+        actor = self.processes.actors[write.actor]
+        self.violated(
+            "release_only_own",
+            f"{actor} releases Lease {name}, which {holder} holds",
+            (known.place, f"{holder} holds it at resourceVersion {known.at}"),
+            (write.place, f"{actor} removes the holder at resourceVersion {version.at}"),
+        )
+
+    def _check_takeover(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, begin: Moment) -> None:
+        """Each candidate measures the time since it observed the last renewal, which is later than the time in that renewal."""
+        seconds, passed = old.lease_duration_seconds or 0, seconds_between(old.renew_time or "", new.renew_time or "")
+        self.checked("lease_takeover_after_expiry")
+        if not old.holder_identity:
+            return
+        end = self._moments[version.life]
+        by_servers = begin.after is not None and end.before is not None and self.clocks.is_within(seconds, begin, end)
+        if by_servers and begin.after and end.before:
+            passed = end.before.ended - begin.after.began
+        if passed is not None and passed + CLOCKS_DIFFER_S < seconds:
+            self.violated(
+                "lease_takeover_after_expiry",
+                f"{new.holder_identity} takes Lease {version.life.name} {passed:.1f} s after "
+                f"{old.holder_identity} renewed it for {seconds} s",
+                (known.place, f"{old.holder_identity} renews it at {old.renew_time}"),
+                (version.place, f"{new.holder_identity} takes it at {new.renew_time}"),
+                is_certain=partial(self.clocks.is_within, seconds, begin, end),
+            )
+
+
+def election_in(version: Version) -> LeaseSpec | None:
+    """The spec of a Lease for which processes compete. Others, such as those of nodes, only tell that their holder is alive."""
+    lease = version.object
+    return lease.spec if isinstance(lease, Lease) and lease.spec.lease_transitions is not None else None

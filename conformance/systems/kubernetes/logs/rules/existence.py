@@ -1,0 +1,154 @@
+"""An object that is gone stays gone: a 404, a deletion without a version, and a list without it are observations, too."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.history import Absence, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
+from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
+
+KEPT = "acknowledged_write_is_kept"
+
+
+class Absences(Rule):
+    """A rule that finds objects to be gone. A deletion may be in no log, so only a later sighting refutes that."""
+
+    def note_absence(self, version: Version, absence: Absence) -> None:
+        """The object of this version is gone."""
+        life = version.life
+        if absence.by is not None and not version.change & facts.DELETED and self.history.lasted(version, absence.by):
+            life.until = max(life.until, absence.by)
+        life.absence = life.absence or absence
+        self.refute(life, absence)
+        self.history.retire(life)
+
+    def refute(self, life: Life, absence: Absence) -> None:
+        """Report a line by which the object has outlasted its absence."""
+        read, request = life.read, absence.request
+        if absence.by is not None and life.until >= absence.by:
+            proof, is_later = (life.place, f"it exists up to resourceVersion {life.until} at least"), absence.is_certain
+        elif read is not None and request is not None and self.clocks.precedes(request, read):
+            proof = read.place, f"the {read.verb} that began at {time_text(read.began)} finds it"
+
+            def is_later() -> bool:
+                return absence.is_certain() and self.clocks.precedes(request, read)
+        else:
+            return
+        life.absence = None
+        property_ = "list_consistent" if read is not None and read.verb == "list" and read.place == proof[0] else absence.property
+        self.violated(property_, absence.reason, proof, *absence.evidence, is_certain=is_later)
+
+
+class Existence(Absences):
+    def changed(self, version: Version, _known: Version | None) -> None:
+        life = version.life
+        if life.absence is not None:
+            self.refute(life, life.absence)
+            if life.absence is not None:
+                self.history.retire(life)
+
+    def responded(self, outcome: Outcome, window: Window) -> None:
+        result = outcome.result
+        if result in (facts.ACCEPTED, facts.EVICTED) and outcome.request.expected:
+            self._check_precondition(outcome, window)
+        if result in (facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
+            versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
+            own = [each for each in versions if "" in (outcome.uid, each.life.uid) or each.life.uid == outcome.uid]
+            if result == facts.NOT_FOUND:
+                self._note_not_found(outcome.request, window, versions)
+            elif are_all and not outcome.name.endswith("/"):  # a generated name is only in the body of the response
+                self._check_effect(outcome, window, own)
+            if result == facts.REMOVED:
+                self._check_removal(outcome, window, own)
+
+    def _check_precondition(self, outcome: Outcome, window: Window) -> None:
+        request, versions = outcome.request, self.history.versions(outcome.resource, outcome.name, window.first)
+        if not versions or (had := versions[0]).at > window.first or not had.exists:
+            return
+        self.checked("cas_no_lost_update")
+        if had.at > request.expected:
+            self.violated(
+                "cas_no_lost_update",
+                f"the {request.verb} of {had.what} with resourceVersion {request.expected} is accepted, "
+                f"but the object had {had.at}",
+                (had.place, f"{had.what} had {had.at}"),
+                (request.place, f"it is accepted at {time_text(request.ended)}"),
+                is_certain=lambda: self.clocks.confirms(window._replace(before=None)) and self.history.has_lost_nothing(),
+            )
+
+    def _note_not_found(self, request: Request, window: Window, versions: list[Version]) -> None:
+        if not versions or versions[0].at > window.first or not versions[0].exists:
+            return
+        self.checked(KEPT)
+        first = versions[0]
+        if first.life.absence is None:
+            reason = f"the {request.verb} of {first.what} gets 404, but the object exists before and after"
+            lines = (
+                (first.place, f"it exists at resourceVersion {first.at}"),
+                (request.place, f"404 at {time_text(request.ended)}"),
+            )
+            last = next(each for each in reversed(versions) if each.life is first.life)
+            self.note_absence(last, Absence(KEPT, reason, lines, window.last, request, partial(self.clocks.confirms, window)))
+
+    def _check_effect(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
+        """The history has all versions of the object in the time of an accepted write."""
+        request = outcome.request
+        self.checked(KEPT)
+        property_, problem = KEPT, ""
+        present = [each for each in own if each.change != facts.DELETED]
+        if request.verb == "create" and not outcome.subresource:
+            problem = "" if any(each.change & facts.ADDED and each.at > window.first for each in own) else "it is not created"
+        elif not present and request.verb != "deletecollection":
+            problem = f"no object with uid {outcome.uid} exists" if outcome.uid else "it does not exist"
+        elif request.expected_uid and all(each.life.uid not in ("", request.expected_uid) for each in present):
+            property_, problem = "delete_hits_uid", f"it never has the uid {request.expected_uid} that was sent"
+        elif request.expected and all(each.at != request.expected for each in present):
+            property_, problem = "cas_no_lost_update", f"it never has the resourceVersion {request.expected} that was sent"
+        elif outcome.result == facts.EVICTED and all(map(_is_untouched, own)):
+            problem = "it is not being deleted"
+        if problem:
+            verb = outcome.subresource if request.verb == "create" and outcome.subresource else request.verb
+            self.violated(
+                property_,
+                f"the {verb} of {described(outcome.resource, outcome.name)} is accepted, but {problem}",
+                *[(each.place, f"its last change has resourceVersion {each.at}") for each in own[-1:]],
+                (request.place, f"it is accepted at {time_text(request.ended)}"),
+                is_certain=partial(self.clocks.confirms, window),
+            )
+
+    def _check_removal(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
+        request, what = outcome.request, described(outcome.resource, outcome.name)
+        if request.expected_uid and outcome.uid:
+            self.checked("delete_hits_uid")
+            if request.expected_uid != outcome.uid:
+                reason = f"a deletion of {what} with uid {request.expected_uid} removes the object with uid {outcome.uid}"
+                self.violated("delete_hits_uid", reason, (request.place, f"the precondition was uid {request.expected_uid}"))
+        own = [each for each in own if each.life.uid == outcome.uid] if outcome.uid else own
+        if not own or any(each.life is not own[0].life for each in own):
+            return
+        # All versions of the object precede its removal, so the request must have sent the last one.
+        states = [each for each in own if each.exists and (each.at == request.expected or not is_first_step_of_deletion(each))]
+        if request.expected and states:
+            self.checked("cas_no_lost_update")
+            if (had := states[-1].at) > request.expected:
+                reason = (
+                    f"the {request.verb} of {what} with resourceVersion {request.expected} is accepted, but the object had {had}"
+                )
+                self.violated(
+                    "cas_no_lost_update", reason, (states[-1].place, f"{what} had {had}"), (request.place, "it is removed")
+                )
+        line = request.place, f"its {request.verb} is accepted at {time_text(request.ended)}"
+        is_certain = partial(self.clocks.confirms, window._replace(after=None))
+        self.note_absence(
+            own[-1], Absence(KEPT, f"{what} still exists after it was removed", (line,), window.last, request, is_certain)
+        )
+
+
+def _is_untouched(version: Version) -> bool:
+    """Whether an object is certainly not being deleted."""
+    return version.exists and version.object is not None and version.object.metadata.deletion_timestamp is None

@@ -1,0 +1,137 @@
+"""A component writes only while it holds its Lease. Kubernetes has no fencing, so a leader that was paused can violate this."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.processes import Role
+from kubeproof.conformance.systems.kubernetes.logs.rules.elections import election_in
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+ID = "one_active_leader"
+UNGUARDED = frozenset({"leases", "leasecandidates"})
+"""Standbys write these, too. So they do Events and reviews, which are not read at all."""
+
+
+class _Write(NamedTuple):
+    request: Request
+    what: str
+
+
+class Leaders(Rule):
+    """A process with several Leases needs one of them: the logs do not tell which one guards a write."""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._reported: set[tuple[str, str, int | None]] = set()
+        """Each actor is reported once in a tenure."""
+        self._last_holders: dict[str, str] = {}
+
+    @property
+    def applies(self) -> bool:
+        return bool(self.processes.holders)
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        if version.write is not None and self.processes.roles(version.write.actor):
+            if version.life.resource not in UNGUARDED:
+                self._take(version.write, version.what)
+            elif known is not None:
+                self._check_handover(version, known)
+
+    def sighted_again(self, version: Version, sighting: Sighting) -> None:
+        request = sighting.request
+        if (
+            sighting.source == facts.WRITE
+            and request
+            and sighting.resource not in UNGUARDED
+            and self.processes.roles(request.actor)
+        ):
+            for each in filter(None, (version.write, request)):
+                self._take(each, version.what)
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        request = outcome.request
+        if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED and self.processes.roles(request.actor):
+            what = described(outcome.resource, outcome.name)
+            self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else f"{request.verb}s {what}"))
+
+    def _take(self, request: Request, what: str) -> None:
+        for role in self.processes.roles(request.actor) if request.is_new else ():
+            lease = self.history.latest["leases"].get(role.lease)
+            if lease is not None and (spec := election_in(lease)) and spec.holder_identity in role.identities:
+                self._note_holder(role)
+                return
+        self.agenda.after(
+            request, partial(self._check, _Write(request, f"{request.verb}{'es' if request.verb == 'patch' else 's'} {what}"))
+        )
+
+    def _note_holder(self, role: Role) -> None:
+        if role.is_ambiguous:
+            self._cannot_tell(role.lease)
+        elif role.has_rivals:
+            self.checked(ID)
+
+    def _cannot_tell(self, lease: str) -> None:
+        why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
+        self.findings.obstacles.setdefault(ID, why)
+        self.findings.obstacles.setdefault("release_only_own", why)
+
+    def _check_handover(self, version: Version, known: Version) -> None:
+        """Two holders that look like one process may be two, or one that has restarted."""
+        old, new = election_in(known), election_in(version)
+        role = self.processes.role(version.write.actor, version.life.name) if version.write else None
+        if role is not None and old is not None and new is not None:
+            last = self._last_holders.get(role.lease) if not old.holder_identity else old.holder_identity
+            if last and new.holder_identity and new.holder_identity != last and last in role.identities:
+                # Components call themselves HOST_UUID.
+                is_restart = role.has_rivals and last.partition("_")[0] == new.holder_identity.partition("_")[0]
+                if not is_restart:
+                    self._cannot_tell(role.lease)
+            self._last_holders[role.lease] = new.holder_identity or last or ""
+
+    def _check(self, write: _Write) -> None:
+        request = write.request
+        # If a log is of several servers after all, a write within the difference of their clocks is part of the same incident.
+        window = self.clocks.window(request, is_trusting=True)
+        first, last = max(window.first, request.at), window.last
+        if request.is_new or (request.at and window.first < request.at and request.verb == "delete"):
+            window, first, last = Window(request, None, None), request.at, request.at
+        held = [self._held_by_others(role, first, last) for role in self.processes.roles(request.actor)]
+        if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
+            actor = self.processes.actors[request.actor]
+            if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
+                self._reported.add(key)
+                self.violated(
+                    ID,
+                    f"{actor} {write.what} while {spec.holder_identity} holds Lease {lease.life.name}",
+                    (lease.place, f"{spec.holder_identity} holds the Lease at resourceVersion {lease.at}"),
+                    (request.place, f"{actor} {write.what} after that"),
+                    is_certain=partial(self.clocks.confirms, window),
+                )
+
+    def _held_by_others(self, role: Role, first: int, last: int | None) -> Version | None:
+        """The version of a Lease at the first revision, if other processes hold it up to the last."""
+        versions = self.history.versions("leases", role.lease, first)
+        if not versions or versions[0].at > first:
+            return None
+        holders = self.processes.holders[role.lease]
+        for version, next_ in zip(versions, [*versions[1:], None], strict=True):
+            spec = election_in(version)
+            if spec is None or not version.exists or spec.holder_identity not in holders:
+                return None
+            if spec.holder_identity in role.identities:
+                self._note_holder(role)
+                return None
+            # The actor may have held the Lease in versions that no log has.
+            later = next_ and election_in(next_)
+            if next_ and not next_.is_direct and not (later and later.lease_transitions == spec.lease_transitions):
+                return None
+            if next_ is None or (last is not None and next_.at > last):
+                break
+        return versions[0]

@@ -1,0 +1,173 @@
+"""What a ResourceQuota counts does not grow beyond its limits (Kubernetes, "Resource Quotas")."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from functools import lru_cache
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.amounts import ONE, Amounts, amounts, asked_in, plus, total_of, written
+from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import (
+    TERMINAL,
+    Object,
+    Pod,
+    PodSpec,
+    Quota,
+    ScopeRequirement,
+    Service,
+    VolumeClaim,
+    resource_named,
+)
+from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+ID = "quota_never_exceeded"
+COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrollers", "resourcequotas", "secrets", "services"})
+"""Their number has a limit under their own name, too."""
+
+
+@dataclass(slots=True)
+class _Account:
+    """A quota: its `limits`, the version `since` which it has them, and its objects."""
+
+    since: Version
+    limits: Amounts
+    scopes: tuple[ScopeRequirement, ...]
+    ledger: Ledger = field(default_factory=Ledger)
+
+
+class Quotas(Rule):
+    """A limit that is new or was lowered may be below what is in use already, so only growth is checked."""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._accounts: dict[str, dict[Life, _Account]] = defaultdict(dict)
+        """By namespace."""
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        if self._accounts:
+            for account in self._accounts.get(_namespace(version.life), {}).values():
+                self._count(account, version)
+        if isinstance(version.object, Quota):
+            self._take_quota(version, version.object, known)
+
+    def retired(self, life: Life) -> None:
+        if self._accounts and (accounts := self._accounts.get(namespace := _namespace(life))):
+            accounts.pop(life, None)
+            for account in accounts.values():
+                account.ledger.remove(life)
+            if not accounts:
+                del self._accounts[namespace]
+
+    def _take_quota(self, version: Version, quota: Quota, known: Version | None) -> None:
+        limits, namespace = amounts(quota.status.hard), _namespace(version.life)  # admission reads the limits in the status
+        account = self._accounts[namespace].get(version.life)
+        if account is not None and account.limits == limits:
+            if known is not None and isinstance(known.object, Quota):
+                self._check_status(version, amounts(quota.status.used), known, amounts(known.object.status.used), limits)
+            return
+        selector = quota.spec.scope_selector
+        scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
+        account = self._accounts[namespace][version.life] = _Account(version, limits, scopes)
+        for resource in list(self.history.latest):
+            for each in self.history.live(resource, namespace):
+                if used := _used(each, account):
+                    account.ledger.add(each, used)
+
+    def _check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
+        self.checked(ID)
+        for resource, limit in limits.items():
+            if resource in before and used.get(resource, 0) > max(limit, before[resource]):
+                self.violated(
+                    ID,
+                    f"quota {version.life.name} has a limit of {written(limit)} {resource}, "
+                    f"but {written(used[resource])} are used",
+                    (known.place, f"{written(before[resource])} are used"),
+                    (version.place, f"{written(used[resource])} are used"),
+                )
+
+    def _count(self, account: _Account, version: Version) -> None:
+        ledger, life = account.ledger, version.life
+        claim, used = ledger.claims.get(life), _used(version, account)
+        if claim is not None and (used == claim.amounts or version.object is None):
+            if used == claim.amounts:
+                claim.version = version
+        elif not used or version.change == facts.DELETED:
+            ledger.remove(life)
+        else:
+            ledger.add(version, used)
+            if version.change == facts.ADDED or claim is not None:
+                self._check(
+                    account,
+                    version,
+                    {name: each for name, each in used.items() if claim is None or each > claim.amounts.get(name, 0)},
+                )
+
+    def _check(self, account: _Account, version: Version, added: Amounts) -> None:
+        since, limits, ledger = account.since, account.limits, account.ledger
+        if version.write and since.write and since.write.is_new and version.write.began < since.write.ended:
+            return  # it was admitted before the limit was set
+        self.checked(ID)
+        for resource in ledger.exceeded(added, limits):
+            total, proven = ledger.totals[resource], ledger.proven(self.history, resource, version.at)
+            self.findings.suspected(
+                ID,
+                f"{version.what} exceeds quota {since.life.name}: "
+                f"{written(total)} {resource} are used of {written(limits[resource])}",
+                (since.place, f"the limit is {written(limits[resource])} {resource}"),
+                *ledger.evidence(resource, lambda claim: f"{claim.version.what} counts"),
+                is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
+                lacks=f"recorded watch of {version.life.resource}",
+            )
+            return
+
+
+def _namespace(life: Life) -> str:
+    return life.name.partition("/")[0]
+
+
+def _used(version: Version, account: _Account) -> Amounts:
+    """What an object uses at least of the limits of a quota."""
+    resource, limits, object_ = version.life.resource, account.limits, version.object
+    if account.scopes and not (isinstance(object_, Pod) and all(_is_in_scope(object_.spec, each) for each in account.scopes)):
+        return {}
+    used = _demanded(object_) | {name: ONE for name in limits if _counted_by(name) == resource}
+    return {name: amount for name, amount in used.items() if amount and name in limits}
+
+
+@lru_cache(maxsize=1024)
+def _counted_by(limit: str) -> str:
+    """The resource whose objects a limit counts, whatever their state, if there is one."""
+    if not limit.startswith("count/"):
+        return limit if limit in COUNTED else ""
+    plural, _, group = limit.removeprefix("count/").partition(".")
+    return resource_named(plural, group)
+
+
+def _demanded(object_: Object | None) -> Amounts:
+    # A pod that is being deleted ceases to count when its grace period is over.
+    if isinstance(object_, Pod) and object_.status.phase not in TERMINAL and not object_.metadata.deletion_timestamp:
+        asked = {f"{kind}.{name}": each for kind in ("requests", "limits") for name, each in total_of(object_.spec, kind).items()}
+        return total_of(object_.spec, "requests") | asked | {"pods": ONE}
+    if isinstance(object_, Service):
+        return {"services.loadbalancers": ONE * (object_.spec.type == "LoadBalancer")}
+    if isinstance(object_, VolumeClaim):
+        storage = asked_in(bytes(object_.spec.resources), "requests").get("storage", 0)
+        class_ = f"{object_.spec.storage_class_name}.storageclass.storage.k8s.io"
+        return {"requests.storage": storage, f"{class_}/requests.storage": storage, f"{class_}/persistentvolumeclaims": ONE}
+    return {}
+
+
+def _is_in_scope(pod: PodSpec, scope: ScopeRequirement) -> bool:
+    """No pod is counted for a scope that is not known here."""
+    name, class_ = scope.scope_name, pod.priority_class_name
+    if name in ("Terminating", "NotTerminating"):
+        return (pod.active_deadline_seconds is not None) == (name == "Terminating")
+    if name in ("BestEffort", "NotBestEffort"):
+        asked = plus(total_of(pod, "requests"), total_of(pod, "limits"))
+        return (not asked.get("cpu") and not asked.get("memory")) == (name == "BestEffort")
+    is_among = class_ in (scope.values or ())
+    results = {"In": is_among, "NotIn": not is_among, "Exists": bool(class_), "DoesNotExist": not class_}
+    return name == "PriorityClass" and results.get(scope.operator, False)

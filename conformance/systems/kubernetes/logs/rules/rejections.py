@@ -1,0 +1,157 @@
+"""A write is rejected as a conflict only if there is one, and a rejected write changes nothing."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.content import has_effect_of
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import Pod, described
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
+
+JUSTIFIED, NO_EFFECT = "rejection_is_justified", "rejected_write_has_no_effect"
+
+
+class Rejections(Rule):
+    """A version that looks like a rejected write may be that of another request, through a server whose log is missing.
+
+    So it counts only if the logs have a request for every other change of that resource that watches have delivered.
+    """
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._unwritten: deque[Version] = deque()
+        """The versions in watches that no response has, and that an outcome may still explain."""
+        self._first_write = self._last_write = 0
+        self._unexplained = Counter[str]()
+        self._suspects: dict[int, tuple[Version, Outcome, Window]] = {}
+        self._compared: set[str] = set()
+
+    @property
+    def applies(self) -> bool:
+        return bool(self.history.coverage.names)
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        if _is_audited(version):
+            self._first_write, self._last_write = self._first_write or version.at, version.at
+            if (
+                version.write
+                and version.write.verb == "delete"
+                and version.before is not None
+                and is_first_step_of_deletion(version.before)
+            ):
+                version.before.is_explained = True
+        elif version.streams and self._first_write:
+            self._unwritten.append(version)
+            if len(self._unwritten) > REMEMBERED:
+                self._count(self._unwritten.popleft())
+
+    def responded(self, outcome: Outcome, window: Window) -> None:
+        if outcome.request.verb == "get":
+            return
+        is_rejected = outcome.result not in facts.SUCCESSES and outcome.result != facts.UNKNOWN
+        # A write whose outcome is unknown may be committed long after its response.
+        last = None if outcome.result == facts.UNKNOWN else window.last
+        versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, last)
+        made = [each for each in versions if each.at > window.first and _may_have_made(outcome, each)]
+        if not is_rejected:
+            for version in made if outcome.request.actor != facts.NO_ACTOR or outcome.result == facts.UNKNOWN else ():
+                version.is_explained = True
+            return
+        if are_all:
+            self._compared.add(outcome.resource)
+            self._check_conflict(outcome, window, versions)
+        for version in made:
+            if version.streams and len(self._suspects) < REMEMBERED and _is_effect_of(outcome, version):
+                self._suspects.setdefault(version.at, (version, outcome, window))
+
+    def end(self) -> None:
+        while self._unwritten:
+            self._count(self._unwritten.popleft())
+        suspects = [each for each in self._suspects.values() if not each[0].is_explained]
+        if not self._first_write:
+            return
+        if any(not self._unexplained[resource] for resource in self._compared):
+            self.checked(NO_EFFECT)
+        for version, outcome, window in suspects:
+            what, place = f"{version.what} at resourceVersion {version.at}", outcome.request.place
+            if self._unexplained[outcome.resource] or self.clocks.is_near_crash(outcome.request):
+                self.findings.obstacles.setdefault(
+                    NO_EFFECT, f"{what} looks like a rejected write, but audit logs of {outcome.resource} are incomplete"
+                )
+                continue
+            self.violated(
+                NO_EFFECT,
+                f"{what} has the effect of the {outcome.request.verb} that was rejected, and no other request has made it",
+                (place, "this request is rejected"),
+                (version.place, what),
+                is_certain=partial(self.clocks.confirms, window),
+            )
+
+    def _count(self, version: Version) -> None:
+        if not version.is_explained and version.at < self._last_write and version.at not in self._suspects:
+            self._unexplained[version.life.resource] += 1
+
+    def _check_conflict(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
+        request, what = outcome.request, described(outcome.resource, outcome.name)
+        if outcome.result == facts.EXISTS:
+            is_justified = any(each.change != facts.DELETED for each in versions)
+            reason = f"a create of {what} is rejected because it exists, but it does not"
+        elif outcome.result == facts.CONFLICT and request.expected:
+            is_justified = [each.at for each in versions] != [request.expected] or request.expected > window.first
+            is_justified = is_justified or request.expected_uid not in ("", versions[0].life.uid)
+            reason = f"the {request.verb} of {what} gets a conflict, but its resourceVersion {request.expected} is the latest"
+        else:
+            return
+        self.checked(JUSTIFIED)
+        if not is_justified:
+            lines = [(each.place, f"the last change before it, at resourceVersion {each.at}") for each in versions[:1]]
+            self.violated(
+                JUSTIFIED, reason, *lines, (request.place, "status 409"), is_certain=partial(self.clocks.confirms, window)
+            )
+
+
+def _is_audited(version: Version) -> bool:
+    return version.write is not None and version.write.actor != facts.NO_ACTOR
+
+
+def _may_have_made(outcome: Outcome, version: Version) -> bool:
+    """Whether no other request has made a version, and a request of this kind makes a change of its type."""
+    if _is_audited(version) or (version.write is not None and outcome.request.actor == facts.NO_ACTOR):
+        return False
+    if (
+        outcome.request.verb == "create"
+        and not outcome.subresource
+        and not outcome.node
+        and outcome.result not in facts.SUCCESSES
+    ):
+        return bool(version.change & facts.ADDED)
+    return version.change != facts.ADDED or outcome.request.verb not in ("delete", "deletecollection")
+
+
+def _is_effect_of(outcome: Outcome, version: Version) -> bool:
+    """Whether a version differs from the previous one as a request has asked for."""
+    request, before, new = outcome.request, version.before, version.object
+    old = before.object if before is not None else None
+    if outcome.node:
+        return isinstance(old, Pod) and isinstance(new, Pod) and (old.spec.node_name, new.spec.node_name) == ("", outcome.node)
+    if request.verb == "delete" or outcome.subresource == "eviction":
+        if outcome.resource == "endpoints" or "." in outcome.resource:
+            return False  # API servers delete these with their Service or their CustomResourceDefinition, without a request
+        is_marked = (
+            old is not None and new is not None and bool(new.metadata.deletion_timestamp) > bool(old.metadata.deletion_timestamp)
+        )
+        return is_marked or version.change == facts.DELETED
+    if request.verb == "create":
+        return version.change == facts.ADDED and (
+            new is None or not outcome.sent or has_effect_of(version.fullest.content, outcome.sent, "")
+        )
+    if before is None or old is None or new is None or not outcome.sent or not version.exists:
+        return False
+    had, has = (has_effect_of(each.fullest.content, outcome.sent, outcome.subresource) for each in (before, version))
+    return has and not had

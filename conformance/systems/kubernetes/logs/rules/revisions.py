@@ -1,0 +1,115 @@
+"""A revision is one change: of one object, with one content, by one write, at one moment."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
+from kubeproof.conformance.systems.kubernetes.logs.content import Difference, difference
+from kubeproof.conformance.systems.kubernetes.logs.facts import Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, described
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, property_of
+
+CHANGES = {
+    facts.ADDED: "its creation",
+    facts.MODIFIED: "a modification",
+    facts.DELETED: "its deletion",
+    facts.PRESENT: "a state in which it exists",
+    facts.LEFT: "a modification or its deletion",
+}
+SOURCES = {
+    facts.WRITE: "the response to a write",
+    facts.GET: "a get",
+    facts.LIST: "a list",
+    facts.WATCH: "a watch",
+    facts.ETCD: "etcd",
+}
+
+
+class Revisions(Rule):
+    def sighted_again(self, version: Version, sighting: Sighting) -> None:
+        self.checked("revision_unique")
+        if sighting.source == facts.WRITE and self._is_written_twice(version, sighting):
+            return
+        if not version.change & sighting.change:
+            self._report(version.typed, sighting, Difference("the change", CHANGES[version.change], CHANGES[sighting.change]))
+        first = version.fullest
+        if first.content and sighting.content and first.content != sighting.content:
+            if found := difference(first.content, first.form, sighting.content, sighting.form):
+                self._report(first, sighting, found)
+        elif "" != version.life.uid != sighting.uid != "":
+            self._report(
+                first if first.uid else version.first, sighting, Difference("metadata.uid", version.life.uid, sighting.uid)
+            )
+
+    def shared(self, version: Version, sighting: Sighting) -> None:
+        first, other = version.first, described(sighting.resource, sighting.name)
+        # The keys of a lease in etcd expire together.
+        expire = all(each.source == facts.ETCD and each.change == facts.DELETED for each in (first, sighting))
+        if expire or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
+            return
+        reason = f"{version.what} and {other} both have resourceVersion {sighting.at}"
+        self.violated("revision_unique", reason, (first.place, version.what), (sighting.place, other))
+
+    def overtaken(self, request: Request, later: Request) -> None:
+        clock = self.clocks.all[request.clock]
+        if request.place > later.place:  # the order of the lines is that of the versions: the clock was set back
+            clock.is_mixed = True
+        elif self.history.lost_at is None:
+            self.violated(
+                "revisions_follow_time",
+                f"a response has resourceVersion {request.at} before the write that gets {later.at} is sent",
+                (request.place, f"this {request.verb} returns resourceVersion {request.at} at {time_text(request.ended)}"),
+                (later.place, f"this {later.verb} begins at {time_text(later.began)} and gets {later.at}"),
+                is_certain=lambda: clock.is_one,
+            )
+
+    def end(self) -> None:
+        if self.history.count > 1:
+            self.checked("revision_unique")
+        for clock in self.clocks.all:
+            if clock.is_one and clock.count > 1:
+                self.checked("revisions_follow_time")
+        if sum(clock.count for clock in self.clocks.all) > 1:
+            self.checked("revision_not_reused")
+
+    def _report(self, first: Sighting, second: Sighting, found: Difference) -> None:
+        what = f"{described(second.resource, second.name)} at resourceVersion {second.at}"
+        self.violated(
+            "bind_once" if found.field == "spec.nodeName" else property_of(first, second),
+            f"{what}: {found.field} is {found.first} in {SOURCES[first.source]}, but {found.second} in {SOURCES[second.source]}",
+            (first.place, f"{found.field} is {found.first}"),
+            (second.place, f"{found.field} is {found.second}"),
+        )
+
+    def _is_written_twice(self, version: Version, sighting: Sighting) -> bool:
+        """Whether two requests have both made this version. One request may be in a log twice, and in the log of its client."""
+        first, second = version.write, sighting.request
+        if first is None or second is None or not (first.is_new and second.is_new):
+            return False
+        if (first.actor == facts.NO_ACTOR) != (second.actor == facts.NO_ACTOR) or (first.began, first.ended) == (
+            second.began,
+            second.ended,
+        ):
+            return False
+        if not self._is_reused(version, sighting):
+            reason = f"two writes of {version.what} are accepted, and both get resourceVersion {version.at}"
+            self.violated("revision_unique", reason, (first.place, f"the {first.verb}"), (second.place, f"another {second.verb}"))
+        return True
+
+    def _is_reused(self, version: Version, sighting: Sighting) -> bool:
+        """Whether the writes of one revision are so far apart that the store must have gone back between them."""
+        if version.write is None or sighting.request is None or sighting.source != facts.WRITE:
+            return False
+        writes = (version.write, version.what), (sighting.request, described(sighting.resource, sighting.name))
+        (earlier, first), (later, second) = sorted(writes, key=lambda write: write[0].began)
+        if later.began - earlier.ended <= CLOCKS_DIFFER_S:
+            return False
+        self.history.go_back(later.began)
+        self.violated(
+            "revision_not_reused",
+            f"resourceVersion {version.at} is given out a second time, after a restore",
+            (earlier.place, f"{first} gets it at {time_text(earlier.ended)}"),
+            (later.place, f"{second} gets it at {time_text(later.began)}"),
+        )
+        return True

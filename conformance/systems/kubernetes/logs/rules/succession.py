@@ -1,0 +1,165 @@
+"""A version follows from the previous one: preconditions were met, metadata goes forward, and reads move on."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts import Request
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import Metadata
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, property_of
+
+
+class Succession(Rule):
+    def changed(self, version: Version, known: Version | None) -> None:
+        write, before, life = version.write, version.before, version.life
+        if write is not None and (write.expected or write.expected_uid):
+            self._check_preconditions(version, write)
+        for other in version.others:
+            self._check_preconditions(version, other)
+        if before is not None:
+            if before.until >= version.at:
+                self._report_listed(version, before)
+            if (read := before.read) is not None:
+                self.checked("list_consistent" if read.verb == "list" else "acknowledged_write_is_kept")
+                if not self.clocks.has_write_since(read):
+                    self.agenda.after(read, partial(self._check_read, read, before, version))
+            if before.life is not life or version.change == facts.ADDED or before.change == facts.DELETED:
+                self._check_creation(version, before)
+        if life.removal is not None:
+            self.violated(
+                "no_change_after_delete",
+                f"{version.what} with uid {life.uid} has resourceVersion {version.at} after its deletion at {life.removal.at}",
+                (life.removal.place, "it is deleted"),
+                (version.place, f"it has resourceVersion {version.at}"),
+                is_certain=self.history.has_lost_nothing,
+            )
+        life.removal = version.typed if version.change == facts.DELETED else None
+        if known is not None and known.object is not None and version.object is not None:
+            self.checked("metadata_never_goes_back")
+            old, new = known.object.metadata, version.object.metadata
+            if old.generation > new.generation or old.deletion_timestamp or old.creation_timestamp != new.creation_timestamp:
+                self._check_metadata(version, known, old, new)
+
+    def _check_preconditions(self, version: Version, write: Request) -> None:
+        if write.expected_uid and version.life.uid:
+            if write.verb == "delete":
+                self.checked("delete_hits_uid")
+            if write.expected_uid != version.life.uid:
+                reason = f"the {write.verb} of {version.what} with uid {write.expected_uid} affects uid {version.life.uid}"
+                self.violated("delete_hits_uid", reason, (write.place, f"the precondition was uid {write.expected_uid}"))
+        if write.expected in (0, version.at):
+            return
+        before = version.before
+        if before is not None and write.verb == "delete" and before.at != write.expected and is_first_step_of_deletion(before):
+            before = before.before
+        if before is not None:
+            self.checked("cas_no_lost_update")
+            if before.at == write.expected and before.change != facts.DELETED:
+                return
+        accepted = write.place, f"the {write.verb} with resourceVersion {write.expected} is accepted and gets {version.at}"
+        if write.expected > version.at:
+            self.violated("cas_no_lost_update", f"{version.what}: {accepted[1]}, which is lower", accepted)
+        elif before is not None and before.until >= write.expected:
+            had = f"was deleted at {before.at}" if before.change == facts.DELETED else f"had {before.at}"
+            self.violated(
+                "cas_no_lost_update",
+                f"the {write.verb} of {version.what} with resourceVersion {write.expected} is accepted, but the object {had}",
+                (before.place, f"{version.what} {had}"),
+                accepted,
+                is_certain=partial(self.history.has_lost_nothing, write.began),
+            )
+
+    def _report_listed(self, version: Version, before: Version) -> None:
+        listed = before.listed or before.first
+        what = "a list at" if listed.source == facts.LIST else "a get that asks for at least"
+        self.violated(
+            "list_consistent",
+            f"{what} resourceVersion {before.until} has {version.what} at {before.at}, "
+            f"although it {_was(version)} at {version.at}",
+            (version.typed.place, f"{version.what} {_was(version)} at resourceVersion {version.at}"),
+            (listed.place, f"it is returned with resourceVersion {before.at}"),
+            is_certain=self.history.has_lost_nothing,
+        )
+
+    def _check_read(self, read: Request, old: Version, new: Version) -> None:
+        """A read of the latest state has returned a version that another one has followed."""
+        window = self.history.window(read)._replace(before=None)
+        if window.after is None or window.after.at < new.at:
+            return
+        if read.verb != "list":
+            self.history.lose(read.began)
+        self.violated(
+            "list_consistent" if read.verb == "list" else "acknowledged_write_is_kept",
+            f"{new.what} has lost the write with resourceVersion {new.at}: a later {read.verb} returns {old.at}",
+            (new.typed.place, f"{new.what} {_was(new)} at resourceVersion {new.at}"),
+            (window.after.place, f"the store has reached {window.after.at} by {time_text(window.after.ended)}"),
+            (read.place, f"the {read.verb} that began at {time_text(read.began)} returns {old.at}"),
+            is_certain=lambda: self.clocks.confirms(window) and (read.verb != "list" or self.history.has_lost_nothing()),
+        )
+
+    def _check_creation(self, version: Version, before: Version) -> None:
+        """A name is created only while it is free, and only a creation gives it to another object."""
+        if before.change == facts.DELETED:
+            self.checked("no_change_after_delete")
+        lines = (
+            (before.place, f"{before.what} has uid {before.life.uid or 'unknown'} at {before.at}"),
+            (version.typed.place, f"it {_was(version)} at {version.at}"),
+        )
+        is_created = version.change == facts.ADDED
+        is_same = before.life is version.life
+        if is_created and before.exists and (is_same or version.is_direct):
+            property_ = "acknowledged_write_is_kept" if version.write else property_of(version.typed)
+            reason = f"{version.what} is created at resourceVersion {version.at}, although it exists"
+        elif is_same or not version.is_direct or (version.change & facts.ADDED and not before.exists):
+            return
+        elif before.change == facts.DELETED:
+            property_, reason = (
+                "no_change_after_delete",
+                f"{version.what} {_was(version)} after its deletion, and was not created again",
+            )
+        else:
+            property_, reason = (
+                "metadata_never_goes_back",
+                f"{version.what} changes its uid from {before.life.uid} to {version.life.uid}",
+            )
+        self.violated(property_, reason, *lines, is_certain=self.history.has_lost_nothing)
+
+    def _check_metadata(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:
+        for field, was, now, is_wrong in (
+            ("generation", old.generation, new.generation, new.generation < old.generation),
+            (
+                "creationTimestamp",
+                old.creation_timestamp,
+                new.creation_timestamp,
+                old.creation_timestamp != new.creation_timestamp,
+            ),
+            # A second deletion with a shorter grace period moves the time.
+            (
+                "deletionTimestamp",
+                old.deletion_timestamp,
+                new.deletion_timestamp,
+                bool(old.deletion_timestamp) > bool(new.deletion_timestamp),
+            ),
+        ):
+            if is_wrong:
+                self.violated(
+                    "metadata_never_goes_back",
+                    f"the {field} of {version.what} changes from {was or 'none'} to {now or 'none'}",
+                    (known.place, f"it is {was or 'absent'} at resourceVersion {known.at}"),
+                    (version.place, f"it is {now or 'absent'} at resourceVersion {version.at}"),
+                    is_certain=self.history.has_lost_nothing,
+                )
+
+
+def is_first_step_of_deletion(version: Version) -> bool:
+    """Whether a deletion may have made this version on its way: it first sets the grace period of a pod to 0, then removes it."""
+    if version.life.resource != "pods" or version.write is not None:
+        return False
+    return version.object is None or version.object.metadata.is_final
+
+
+def _was(version: Version) -> str:
+    return {facts.ADDED: "was created", facts.DELETED: "was deleted"}.get(version.change, "was changed")
