@@ -228,6 +228,13 @@ def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: 
     )
     if not reference.name or verb in ("list", "deletecollection"):
         return ()
+    if (
+        result == facts.NOT_FOUND
+        and reference.api_group
+        and not status.reason
+        and b"NotFound" not in bytes(event.response_object)
+    ):
+        return ()  # an API version that is not served gets a 404 without a Status
     if verb == "get":
         is_observation = result == facts.NOT_FOUND and "resourceVersion" not in options_of(event.uri)
         return (Outcome(request.ended, request, result, resource, _named(reference, resource)),) if is_observation else ()

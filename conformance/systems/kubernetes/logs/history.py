@@ -240,9 +240,9 @@ class History:
             return True
         return False
 
-    def was_read_at(self, version: Version, revision: int) -> bool:
-        """Whether a read that began after a revision returned this version."""
-        return version.read is not None and self.clocks.window(version.read).first >= revision
+    def outlasted(self, version: Version, revision: int) -> bool:
+        """As `lasted`, or a read that began after the revision has returned this version."""
+        return self.lasted(version, revision) or (version.read is not None and self.clocks.window(version.read).first >= revision)
 
     def note_list(self, resource: str, at: int) -> None:
         """A list has had all objects of a resource."""

@@ -22,8 +22,9 @@ def version_of(text: str) -> int:
 
 @lru_cache(maxsize=1024)
 def resource_named(resource: str, group: str) -> str:
-    """The resource, with its group if it is not one of Kubernetes' own: custom resources may have the same names."""
-    return resource if "." not in group or group.endswith(".k8s.io") else f"{resource}.{group}"
+    """The resource, with its group if it is not one of Kubernetes' own: custom resources and metrics may have the same names."""
+    is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))
+    return resource if is_own else f"{resource}.{group}"
 
 
 def resource_of(kind: str, api_version: str) -> str:

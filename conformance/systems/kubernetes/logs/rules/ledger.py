@@ -55,8 +55,4 @@ class Ledger:
     def proven(self, history: History, resource: str, at: int) -> Callable[[], int]:
         """A function that sums what the present objects are known to have used at a revision. Later lines may add to that."""
         claims = list(self.claims.values())
-
-        def has_lasted(version: Version) -> bool:
-            return history.lasted(version, at) or history.was_read_at(version, at)
-
-        return lambda: sum(each.amounts.get(resource, 0) for each in claims if has_lasted(each.version))
+        return lambda: sum(each.amounts.get(resource, 0) for each in claims if history.outlasted(each.version, at))

@@ -30,9 +30,10 @@ COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrol
 
 @dataclass(slots=True)
 class _Account:
-    """A quota: its `limits`, the version `since` which it has them, and its objects."""
+    """A quota: its `limits`, the first and the `latest` version with them, and its objects."""
 
     since: Version
+    latest: Version
     limits: Amounts
     scopes: tuple[ScopeRequirement, ...]
     ledger: Ledger = field(default_factory=Ledger)
@@ -65,12 +66,13 @@ class Quotas(Rule):
         limits, namespace = amounts(quota.status.hard), _namespace(version.life)  # admission reads the limits in the status
         account = self._accounts[namespace].get(version.life)
         if account is not None and account.limits == limits:
+            account.latest = version
             if known is not None and isinstance(known.object, Quota):
                 self._check_status(version, amounts(quota.status.used), known, amounts(known.object.status.used), limits)
             return
         selector = quota.spec.scope_selector
         scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
-        account = self._accounts[namespace][version.life] = _Account(version, limits, scopes)
+        account = self._accounts[namespace][version.life] = _Account(version, version, limits, scopes)
         for resource in list(self.history.latest):
             for each in self.history.live(resource, namespace):
                 if used := _used(each, account):
@@ -118,8 +120,8 @@ class Quotas(Rule):
                 f"{written(total)} {resource} are used of {written(limits[resource])}",
                 (since.place, f"the limit is {written(limits[resource])} {resource}"),
                 *ledger.evidence(resource, lambda claim: f"{claim.version.what} counts"),
-                is_proven=lambda: proven() > limits[resource],  # noqa: B023 - the loop ends here
-                lacks=f"recorded watch of {version.life.resource}",
+                is_proven=lambda: proven() > limits[resource] and self.history.outlasted(account.latest, version.at),  # noqa: B023 - the loop ends here
+                lacks=f"recorded watch of {version.life.resource} and resourcequotas",
             )
             return
 

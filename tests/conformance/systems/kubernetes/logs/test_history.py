@@ -98,7 +98,17 @@ def test_404_for_an_object_that_exists(proof):
 
 
 @pytest.mark.parametrize(
-    "change", [{"requestURI": "/?resourceVersion=0"}, {"responseStatus": {"code": 404, "message": 'namespaces "n" not found'}}]
+    "change",
+    [
+        {"requestURI": "/?resourceVersion=0"},
+        {"objectRef": {"resource": "pods", "namespace": "n", "name": "a", "apiGroup": "metrics.k8s.io"}},
+        {
+            "objectRef": {"resource": "pods", "namespace": "n", "name": "a", "apiGroup": "apps"},
+            "responseStatus": {"code": 404},
+            "responseObject": None,
+        },
+        {"responseStatus": {"code": 404, "message": 'namespaces "n" not found'}},
+    ],
 )
 def test_404_that_says_nothing_about_the_latest_state(change):
     logs = with_pods("n/a")
@@ -363,6 +373,8 @@ def test_a_quota_is_not_checked_if_a_deletion_may_be_missing():
     logs.write("admin", "pods", "n/b", spec={})
     assert "recorded watch of pods" in result_of(logs, AUDIT).not_judged["quota_never_exceeded"]
     logs.write("admin", "pods", "n/a", spec={})
+    assert "quota_never_exceeded" in result_of(logs, AUDIT).not_judged
+    logs.read("admin", "resourcequotas", "n/q")
     assert violated(logs, AUDIT) == "quota_never_exceeded"
 
 
