@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from datetime import datetime
 
@@ -42,6 +43,11 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import (
     options_of,
 )
 
+IRRELEVANT = re.compile(
+    rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
+    rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
+)
+"""How Kubernetes begins the many events that say nothing about any version. Not to decode them saves time."""
 CLOCKS = 16
 """A log that begins again more often is in no order."""
 RESTART_S = 1.0
@@ -113,6 +119,7 @@ class AuditReader:
 
     type = AuditEvent
     decode = msgspec.json.Decoder(AuditEvent).decode
+    is_skipped = IRRELEVANT.match
 
     def __init__(self, context: Context) -> None:
         self._clocks, self._processes = context.clocks, context.processes
@@ -153,7 +160,8 @@ class AuditReader:
         request = Request(0, place, began, ended, self._number, verb, actor)
         resource = resource_named(reference.resource, reference.api_group)
         content = bytes(event.response_object)
-        if verb == "get" and resource == "leases" and reference.namespace != NODE_LEASES:
+        is_election = resource == "leases" and reference.namespace != NODE_LEASES
+        if is_election and verb == "get":
             self._note_lease(event, reference, request)
         if not 200 <= status.code < 300:
             return _failed(event, reference, status, request, resource)
@@ -170,7 +178,7 @@ class AuditReader:
         if verb == "deletecollection":
             return _collection(request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
-        if resource == "leases" and reference.namespace != NODE_LEASES and request.at and verb != "delete":
+        if is_election and request.at and verb != "delete":
             spec = decode_lease(content).spec
             if spec.lease_transitions is not None and spec.holder_identity and (verb != "patch" or _is_elector(event)):
                 self._note_lease(event, reference, request, spec.holder_identity, response.metadata.name)
@@ -276,8 +284,9 @@ def _sighting(source: str, change: int, request: Request, resource: str, respons
 
 def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
     """A response with another object than the requested one gives one version to both."""
-    name = _named(reference, sighting.resource)
-    if name == sighting.name or not reference.name:
+    if sighting.name == f"{reference.namespace}/{reference.name}" or not reference.name:
+        return (sighting,)
+    if (name := _named(reference, sighting.resource)) == sighting.name:
         return (sighting,)
     return sighting, Sighting(sighting.at, sighting.place, facts.GET, facts.PRESENT, sighting.resource, name)
 
@@ -338,7 +347,8 @@ def _write(
     if verb == "create" or (code == 201 and request.at):
         change, request.is_new = facts.ADDED, True
     else:
-        _note_preconditions(request, reference, body)
+        if body is not NOTHING_SENT or reference.resource_version:
+            _note_preconditions(request, reference, body)
         if verb == "delete":
             change = _change_by_deletion(response)
         elif metadata.deletion_timestamp and metadata.is_final and not has_finalizers_in_spec(resource, content):

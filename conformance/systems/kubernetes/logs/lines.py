@@ -26,6 +26,7 @@ class Lines:
 
     def __init__(self, path: str, reader: Any) -> None:
         self._decode: Callable[[bytes], Any] = reader.decode
+        self._is_skipped: Callable[[bytes], object] = getattr(reader, "is_skipped", b"".__eq__)
         self._explained = LineDecoder[Any](path, reader.type)
         self.number = 1
         self.events = 0
@@ -35,8 +36,8 @@ class Lines:
         """One value for each line; None for those without an event. Raises InvalidInput."""
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
         try:
-            decode = self._decode
-            decoded = [None if line == b"\n" else decode(line) for line in lines]
+            decode, is_skipped = self._decode, self._is_skipped
+            decoded = [None if line == b"\n" or is_skipped(line) else decode(line) for line in lines]
         except ERRORS:
             decoded = [self._cleaned(line, number) for number, line in enumerate(lines, self.number)]
         self.number += len(lines)

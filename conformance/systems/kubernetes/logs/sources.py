@@ -28,7 +28,7 @@ LINES = 1 << 32
 class Reader(Protocol):
     """Reads the lines of one kind of file.
 
-    Its class has their `type`, and `decode` for one line.
+    Its class has their `type`, `decode` for one line, and possibly a test whether a line `is_skipped`.
     """
 
     def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
