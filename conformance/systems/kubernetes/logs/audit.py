@@ -56,6 +56,9 @@ ACTORS = 50_000
 """So many senders are cached. Tokens rotate, so their number grows with the log."""
 VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
 NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
+GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
+"""A deletion only marks these, even without a finalizer."""
+DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 SERVER = "system:apiserver"
 """The user as which an API server sends requests to itself. Each process makes up a uid for it."""
 
@@ -174,9 +177,9 @@ class AuditReader:
         is_plain = verb == "create" and not reference.subresource and resource != "bindings"
         body = NOTHING_SENT if is_plain else body_of(event.request_object, verb)
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
-            return ()
+            return (_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
-            return _collection(request, resource, response, body)
+            return _collection(event, request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
         if is_election and request.at and verb != "delete":
             spec = decode_lease(content).spec
@@ -320,19 +323,37 @@ def _list(event: AuditEvent, reference: _Reference, request: Request, resource: 
     return listed(listing, items)
 
 
-def _collection(request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
+def _collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
     """The response has the objects as they were before their deletion."""
     items = items_in(response.items, resource, request.place, form_of(response))
+    policy = body.propagation or options_of(event.uri).get("propagationPolicy") or DEFAULT_POLICIES.get(resource, "Background")
     found: list[Fact] = [*items]
     request.at = 0
     for item in items:
-        is_kept = (
-            resource == "pods"
-            or body.propagation != "Background"
-            or document_in("items", item.content, item.place).metadata.finalizers
-        )
-        found.append(Outcome(request.ended, request, facts.ACCEPTED if is_kept else facts.REMOVED, resource, item.name, item.uid))
+        has_finalizers = policy != "Background" or document_in("items", item.content, item.place).metadata.finalizers
+        result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED
+        found.append(Outcome(request.ended, request, result, resource, item.name, item.uid))
     return found
+
+
+def _dry_run(
+    event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, body: Body
+) -> Outcome:
+    """A dry run must change as little as a rejected write. That of a creation returns a uid which no object ever has."""
+    request.at, metadata = 0, response.metadata
+    is_creation = request.verb == "create" and not reference.subresource and bool(metadata.name)
+    name, uid = (f"{metadata.namespace}/{metadata.name}", metadata.uid) if is_creation else (_named(reference, resource), "")
+    return Outcome(
+        request.ended,
+        request,
+        facts.REJECTED,
+        resource,
+        name,
+        uid,
+        body.target,
+        reference.subresource,
+        bytes(event.request_object),
+    )
 
 
 def _write(
@@ -340,7 +361,7 @@ def _write(
 ) -> Sequence[Fact]:
     verb, metadata = request.verb, response.metadata
     if verb == "create" and (reference.subresource or resource == "bindings"):
-        result = facts.BOUND if body.target else facts.EVICTED if body.is_eviction else facts.ACCEPTED
+        result = facts.BOUND if body.target else facts.DELETING if body.is_eviction else facts.ACCEPTED
         name, uid = f"{reference.namespace}/{reference.name}", body.uid or reference.uid
         request.at, request.expected = 0, version_of(body.version)
         return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)

@@ -40,6 +40,7 @@ class _DeleteOptions(Fields, frozen=True):
     preconditions: _Preconditions | None = None
     dry_run: tuple[str, ...] | None = None
     propagation_policy: str | None = None
+    orphan_dependents: bool | None = None
 
 
 class _Created(_Object, frozen=True):
@@ -83,7 +84,13 @@ def body_of(raw: Raw, verb: str) -> Body:
     if verb in ("delete", "deletecollection"):
         options = _deletion(raw) or _DeleteOptions()
         wanted = options.preconditions or _NONE
-        return Body(wanted.resource_version or "", wanted.uid or "", "", bool(options.dry_run), options.propagation_policy)
+        return Body(
+            wanted.resource_version or "",
+            wanted.uid or "",
+            "",
+            bool(options.dry_run),
+            "Orphan" if options.orphan_dependents else options.propagation_policy,
+        )
     sent = _changed(raw)
     if isinstance(sent, list):
         values = {each.path: each.value for each in sent if each.op in ("test", "replace", "add") and isinstance(each.value, str)}

@@ -80,6 +80,8 @@ def _why_not_checked(property_: Property, judge: Judge) -> str:
 
 def _limits_of(judge: Judge) -> Iterator[str]:
     """What has weakened the checks."""
+    obstacles = [why for id_, why in judge.findings.obstacles.items() if not judge.findings.found[id_]]
+    yield from dict.fromkeys(obstacles if judge.history.went_back_at is None else ())
     if (shown := judge.history.clocks.shown_s) >= 1:
         yield f"clocks differ by at least {shown:,.1f} s, so times within {shown + CLOCKS_DIFFER_S:,.1f} s prove nothing"
     if late := judge.history.too_late:

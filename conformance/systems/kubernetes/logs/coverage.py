@@ -23,6 +23,8 @@ class Coverage:
         self.is_total = False
         self.names: dict[int, str] = {}
         self.namespaces: dict[int, str] = {}
+        self.selective: dict[str, list[Stream]] = defaultdict(list)
+        """By resource, the streams whose selectors are known."""
         self._spans: dict[Scope, list[Span]] = {}
         self._merged: dict[Scope, list[Span]] = {}
         self._ahead: dict[Scope, list[Span]] = {}
@@ -31,7 +33,9 @@ class Coverage:
     def add(self, stream: Stream) -> None:
         """Take a stream that has been read to its end."""
         self.namespaces[stream.number] = stream.namespace
-        if spans := stream.all_spans():
+        if (spans := stream.all_spans()) and stream.selectors:
+            self.selective[stream.resource].append(stream)
+        elif spans and stream.shows_all:
             self.names[stream.number] = stream.name
             self._spans.setdefault((stream.resource, stream.namespace), []).extend(spans)
 

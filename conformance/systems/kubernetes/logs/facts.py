@@ -96,10 +96,10 @@ class Listing(Struct, array_like=True, gc=False, tag=1):
 
 
 # The results of requests whose responses have no version.
-BOUND, EVICTED, REMOVED, ACCEPTED = "bound", "evicted", "removed", "accepted"
+BOUND, DELETING, REMOVED, ACCEPTED = "bound", "deleting", "removed", "accepted"
 NOT_FOUND, EXISTS, CONFLICT, REJECTED = "not found", "exists", "conflict", "rejected"
 UNKNOWN = "unknown"
-SUCCESSES = frozenset({BOUND, EVICTED, REMOVED, ACCEPTED})
+SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
 
 
 class Outcome(Struct, array_like=True, gc=False, tag=2):

@@ -12,8 +12,8 @@ from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NAME = "kubernetes"
-PRINTED = b'    "apiVersion": "'
-"""The second line of an object that kubectl prints."""
+PRINTED = (b'    "apiVersion": "', b'    "type": "ADDED"')
+"""The second line of an object or of a first event that is printed on many lines."""
 CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events or clients' requests"
 
 

@@ -48,6 +48,8 @@ class Life(Struct, gc=False, eq=False):
     removal: Sighting | None = None
     absence: Absence | None = None
     binding: Outcome | None = None
+    deleting: Window | None = None
+    """An accepted eviction or deletion whose response has no version."""
 
 
 class Version(Struct, gc=False, eq=False):
@@ -132,7 +134,8 @@ class History:
         """By resource and name."""
         self._names: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
         """By resource and namespace, in a dictionary for the sake of a fixed order."""
-        self._lives: dict[str, Life] = {}
+        self.lives: dict[str, Life] = {}
+        """By uid."""
         self._recent: list[Version] = []
         self._retired: deque[Life] = deque()
         self._listed_at: dict[str, int] = {}
@@ -187,7 +190,7 @@ class History:
             new.uid = new.uid or uid
         if not new.uid:
             return new
-        known = self._lives.setdefault(new.uid, new)
+        known = self.lives.setdefault(new.uid, new)
         return known if known is new or (known.resource, known.name) == (new.resource, new.name) else new
 
     def retire(self, life: Life) -> None:
@@ -202,7 +205,7 @@ class History:
             self._forget(old)
 
     def _forget(self, life: Life) -> None:
-        self._lives.pop(life.uid, None)
+        self.lives.pop(life.uid, None)
         latest = self.latest[life.resource].get(life.name)
         if latest is not None and latest.life is life:
             self._forgotten = max(self._forgotten, latest.at)

@@ -186,7 +186,7 @@ PROPERTIES = (
     ),
     Property(
         "rejected_write_has_no_effect",
-        "A write that a server has rejected changes nothing.",
+        "A write that a server has rejected, or a dry run, changes nothing.",
         "rejected writes, a recorded watch of their objects, and the audit logs of all API servers",
     ),
 )

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import Sighting
+from kubeproof.conformance.systems.kubernetes.logs.selectors import matches
 
 REMEMBERED = 10_000
 """So many removed objects are remembered by each stream."""
@@ -41,6 +42,8 @@ class Stream:
     def __init__(self, number: int, name: str, resource: str, shows_all: bool, check: Check) -> None:
         self.number, self.name, self.resource, self.shows_all = number, name, resource, shows_all
         self.declared_namespace = ""
+        self.selectors: tuple[str, str] | None = None
+        """Those for labels and for fields, if the recording names any."""
         self._namespaces: set[str] = set()
         self._check = check
         self.objects: dict[tuple[str, str], Delivered] = {}
@@ -56,6 +59,12 @@ class Stream:
     def namespace(self) -> str:
         """The namespace to which the stream is limited, if it is."""
         return self.declared_namespace or likely_namespace(self.resource, self._namespaces)
+
+    def selects(self, name: str, content: bytes) -> bool | None:
+        """Whether an object is one of those that the recording says the stream has; None if that cannot be told."""
+        if self.declared_namespace and not name.startswith(f"{self.declared_namespace}/"):
+            return False
+        return matches(content, *self.selectors) if self.selectors and content else None
 
     def restart(self, version: int, items: Iterable[Sighting] | None = None) -> None:
         """The stream starts again from a version, with the items of a list if there is one."""
@@ -111,7 +120,7 @@ class Stream:
     def all_spans(self) -> list[Span]:
         """Between which versions nothing may be missing."""
         self._end_span()
-        return self.spans if self.shows_all else []
+        return self.spans
 
     def _note_namespaces(self, names: Iterable[str]) -> None:
         if len(self._namespaces) < 2:

@@ -66,7 +66,7 @@ class WatchReader:
                 raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
             stream = self._open[line.stream] = self._streams.open(line.stream, line.stream.split("/")[1])
         if line.label_selector or line.field_selector:
-            stream.shows_all = False
+            stream.shows_all, stream.selectors = False, (line.label_selector, line.field_selector)
         stream.declared_namespace = line.namespace or stream.declared_namespace
         if line.kind == "EVENT":
             return _event(stream, place, line.type, bytes(line.object))
@@ -178,6 +178,10 @@ def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
     for item in items:
         own = document_in("items", item.content, place)
         item.resource = resource_of(own.kind or list_.kind.removesuffix("List"), own.api_version or list_.api_version)
+    # The items of one resource are from one revision, which is not below any of theirs.
+    latest = {item.resource: item.at for item in sorted(items, key=lambda item: item.at)}
+    for item in items:
+        item.until = latest[item.resource]
     return items
 
 

@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Existe
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
 from kubeproof.conformance.systems.kubernetes.logs.rules.lists import Lists
 from kubeproof.conformance.systems.kubernetes.logs.rules.quotas import Quotas
-from kubeproof.conformance.systems.kubernetes.logs.rules.rejections import Rejections
+from kubeproof.conformance.systems.kubernetes.logs.rules.rejections import DryRuns, Rejections
 from kubeproof.conformance.systems.kubernetes.logs.rules.revisions import Revisions
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import Succession
@@ -24,6 +24,7 @@ RULES: tuple[type[Rule], ...] = (
     Existence,
     Lists,
     Rejections,
+    DryRuns,
     Bindings,
     Capacity,
     Quotas,

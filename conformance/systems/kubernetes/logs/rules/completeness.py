@@ -6,6 +6,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.streams import Stream
 
 
 class Completeness(Rule):
@@ -26,6 +27,8 @@ class Completeness(Rule):
             self._report(before, "the watch", version.place)
         if unseen := self._unseen.pop((life.resource, life.name), None):
             self._decide(*unseen, version)
+        for stream in self._coverage.selective.get(life.resource, ()):
+            self._check_selected(version, stream)
         expected = self._coverage.streams(life.resource, life.name, version.at)
         if not expected:
             return
@@ -45,6 +48,14 @@ class Completeness(Rule):
     def end(self) -> None:
         for version, missing in self._unseen.values():
             self._decide(version, missing, None)
+
+    def _check_selected(self, version: Version, stream: Stream) -> None:
+        if version.object is None or not version.exists or not any(span.begin < version.at <= span.end for span in stream.spans):
+            return
+        if stream.selects(version.life.name, version.fullest.content):
+            self.checked("watch_reliable")
+            if stream.number not in version.streams:
+                self._report(version, stream.name, version.place)
 
     def _decide(self, version: Version, missing: str, next_: Version | None) -> None:
         if next_ is not None and next_.write is not None and next_.write.expected == version.at:

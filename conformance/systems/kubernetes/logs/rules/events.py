@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import described
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.streams import PRINTED, Delivered, Stream
@@ -20,6 +20,9 @@ class Events(Rule):
             )
             return
         self._check_order(stream, type_, event, last)
+        if event.form != PARTIAL and stream.selects(event.name, event.content) is False:
+            reason = f"{_delivers(stream, event)}, which its namespace or selectors exclude"
+            self.violated("watch_reliable", reason, _line(type_, event))
         if type_ not in (PRINTED, "PUT"):
             self._check_type(stream, type_, event, last)
 

@@ -47,6 +47,8 @@ class Absences(Rule):
 class Existence(Absences):
     def changed(self, version: Version, _known: Version | None) -> None:
         life = version.life
+        if life.deleting is not None:
+            self._check_deleting(version, life.deleting)
         if life.absence is not None:
             self.refute(life, life.absence)
             if life.absence is not None:
@@ -54,8 +56,10 @@ class Existence(Absences):
 
     def responded(self, outcome: Outcome, window: Window) -> None:
         result = outcome.result
-        if result in (facts.ACCEPTED, facts.EVICTED) and outcome.request.expected:
+        if result in (facts.ACCEPTED, facts.DELETING) and outcome.request.expected:
             self._check_precondition(outcome, window)
+        if result == facts.DELETING:
+            self._note_deleting(outcome, window)
         if result in (facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
             versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
             own = [each for each in versions if "" in (outcome.uid, each.life.uid) or each.life.uid == outcome.uid]
@@ -80,6 +84,32 @@ class Existence(Absences):
                 (request.place, f"it is accepted at {time_text(request.ended)}"),
                 is_certain=lambda: self.clocks.confirms(window._replace(before=None)) and self.history.has_lost_nothing(),
             )
+
+    def _note_deleting(self, outcome: Outcome, window: Window) -> None:
+        versions = self.history.versions(outcome.resource, outcome.name, window.first)
+        # An eviction names no uid. It is about the pod that has the name before and after it.
+        uid = outcome.uid or (versions[0].life.uid if versions and versions[0].at <= window.first else None)
+        for version in [each for each in versions if each.life.uid == uid]:
+            self.checked(KEPT)
+            version.life.deleting = window
+            self._check_deleting(version, window)
+
+    def _check_deleting(self, version: Version, window: Window) -> None:
+        """After an accepted eviction or deletion, an object has a deletionTimestamp as long as it exists."""
+        request, read = window.request, version.read
+        if not version.exists or version.object is None or version.object.metadata.deletion_timestamp:
+            return
+        if read is not None and self.clocks.precedes(request, read):
+            window = Window(request, window.after, read)
+        elif window.last is None or not self.history.lasted(version, window.last):
+            return
+        self.violated(
+            KEPT,
+            f"{version.what} is not being deleted, although its eviction or deletion was accepted",
+            (request.place, f"it is accepted at {time_text(request.ended)}"),
+            (version.place, f"it has no deletionTimestamp at resourceVersion {version.at}"),
+            is_certain=partial(self.clocks.confirms, window),
+        )
 
     def _note_not_found(self, request: Request, window: Window, versions: list[Version]) -> None:
         if not versions or versions[0].at > window.first or not versions[0].exists:
@@ -109,8 +139,6 @@ class Existence(Absences):
             property_, problem = "delete_hits_uid", f"it never has the uid {request.expected_uid} that was sent"
         elif request.expected and all(each.at != request.expected for each in present):
             property_, problem = "cas_no_lost_update", f"it never has the resourceVersion {request.expected} that was sent"
-        elif outcome.result == facts.EVICTED and all(map(_is_untouched, own)):
-            problem = "it is not being deleted"
         if problem:
             verb = outcome.subresource if request.verb == "create" and outcome.subresource else request.verb
             self.violated(
@@ -147,8 +175,3 @@ class Existence(Absences):
         self.note_absence(
             own[-1], Absence(KEPT, f"{what} still exists after it was removed", (line,), window.last, request, is_certain)
         )
-
-
-def _is_untouched(version: Version) -> bool:
-    """Whether an object is certainly not being deleted."""
-    return version.exists and version.object is not None and version.object.metadata.deletion_timestamp is None

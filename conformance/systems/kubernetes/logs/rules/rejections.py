@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.content import has_effect_of
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import Pod, described
+from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
 
@@ -87,7 +88,7 @@ class Rejections(Rule):
                 continue
             self.violated(
                 NO_EFFECT,
-                f"{what} has the effect of the {outcome.request.verb} that was rejected, and no other request has made it",
+                f"{what} is the effect of a rejected {outcome.request.verb} or a dry run: no other request has made it",
                 (place, "this request is rejected"),
                 (version.place, what),
                 is_certain=partial(self.clocks.confirms, window),
@@ -114,6 +115,29 @@ class Rejections(Rule):
             self.violated(
                 JUSTIFIED, reason, *lines, (request.place, "status 409"), is_certain=partial(self.clocks.confirms, window)
             )
+
+
+class DryRuns(Rule):
+    """The uid that a dry run has returned is that of no object, whichever logs are missing."""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._waiting: deque[Outcome] = deque()
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        if outcome.result == facts.REJECTED and outcome.uid and outcome.request.verb == "create":
+            self._waiting.append(outcome)
+            if len(self._waiting) > SUSPECTED:
+                self._check(self._waiting.popleft())
+
+    def end(self) -> None:
+        for outcome in self._waiting:
+            self._check(outcome)
+
+    def _check(self, outcome: Outcome) -> None:
+        if life := self.history.lives.get(outcome.uid):
+            reason = f"{described(life.resource, life.name)} has the uid {life.uid}, which a dry run has returned"
+            self.violated(NO_EFFECT, reason, (outcome.request.place, "the dry run"), (life.place, "the object exists"))
 
 
 def _is_audited(version: Version) -> bool:

@@ -475,3 +475,58 @@ def test_memory_is_bounded_by_live_objects(monkeypatch):
     checked({"audit": [json.dumps(line).encode() + b"\n" for line in logs.audit]})
     kept = judges[0].history
     assert max(len(kept.latest["pods"]), len(kept.clocks.all[0].responses)) <= 50
+
+
+# ---- collections, dry runs, and what kubectl prints
+
+
+@pytest.mark.parametrize(
+    ("resource", "policy", "marks", "is_legal"),
+    [
+        ("serviceaccounts", None, {}, False),
+        ("serviceaccounts", None, {"deletionTimestamp": time(0)}, False),
+        ("serviceaccounts", "Orphan", {"deletionTimestamp": time(0), "finalizers": ["orphan"]}, True),
+        ("pods", None, {}, False),
+        ("pods", None, {"deletionTimestamp": time(0), "deletionGracePeriodSeconds": 30}, True),
+    ],
+)
+def test_an_object_after_the_deletion_of_its_collection(resource, policy, marks, is_legal):
+    logs = Logs()
+    logs.write("admin", resource, "n/a", spec={})
+    logs.read("admin", resource)
+    logs.audit[-1] |= {"verb": "deletecollection", "requestObject": {"propagationPolicy": policy}}
+    logs.revision += 1  # of the deletion
+    logs.write("admin", resource, "n/a", spec={}, metadata=marks | {"finalizers": marks.get("finalizers", ["x"])})
+    assert violated(logs, AUDIT) == (None if is_legal else "acknowledged_write_is_kept")
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+@pytest.mark.parametrize("verb", ["create", "update"])
+def test_a_dry_run(verb, is_stored):
+    logs = with_pods("n/first", *["n/a"] * (verb == "update"))
+    watches, objects = list(logs.watches), dict(logs.objects)
+    logs.write("admin", "pods", "n/a", spec={"new": 1})
+    logs.audit[-1]["requestURI"] += "?dryRun=All"
+    if not is_stored:
+        logs.watches, logs.objects = watches, objects
+    assert violated(move_on(logs)) == ("rejected_write_has_no_effect" if is_stored else None)
+
+
+@pytest.mark.parametrize(
+    ("selector", "delivered", "is_legal"),
+    [("app=web", "ab", True), ("app=db", "ab", False), ("app=web", "b", False), ("app=db", "", True)],
+)
+def test_a_recorded_watch_with_a_selector(selector, delivered, is_legal):
+    logs = with_pods("n/a", "n/b", metadata={"labels": {"app": "web"}})
+    logs.bookmarks()
+    lines = [line | {"labelSelector": selector} for line in logs.watches if line["stream"] == "a1/pods"]
+    logs.watches = [line for line in lines if line.get("type") != "ADDED" or line["object"]["metadata"]["name"] in delivered]
+    assert violated(logs) == (None if is_legal else "watch_reliable")
+
+
+def test_a_printed_list_is_one_moment():
+    items = [
+        pod(at, uid=name, name=name) | {"kind": "Service", "spec": {"clusterIP": "fd00::5"}} for at, name in ((7, "a"), (90, "b"))
+    ]
+    result = checked({"list": encoded([{"apiVersion": "v1", "kind": "List", "metadata": {}, "items": items}])})
+    assert [each.property for each in result.violations] == ["unique_cluster_ip"]
