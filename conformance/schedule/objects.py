@@ -25,6 +25,8 @@ SHOWN = 60
 _BY_NAME = {(kind.group, kind.name): kind for kind in KINDS}
 _BY_RESOURCE = {kind.plural: kind for kind in KINDS}
 _BY_NAME_ALONE = {kind.name: kind for kind in KINDS}
+DEPTH_MAX = 200
+TOO_DEEP = "expected objects, got too deeply nested values"
 NOT_RUN = "admissionregistration.k8s.io"
 """The group of webhooks and admission policies. They may change or reject a pod, and are not run here."""
 
@@ -61,12 +63,27 @@ def read_objects(path: str, limits: Limits, ignored: Counter[str] | None = None)
 
 def read_values(path: str, expected: str, limits: Limits) -> Iterator[Any]:
     """The values in a file in JSON or YAML, at least one. Empty documents do not count. Raises InvalidInput."""
-    values = (each for each in _values(path, read_text(path, limits)) if each is not None)
+    values = (_shallow(path, each) for each in _values(path, read_text(path, limits)) if each is not None)
     for first in values:
         yield first
         yield from values
         return
     raise InvalidInput(path, None, f"expected {expected}, got an empty file")
+
+
+def _shallow(path: str, value: Any) -> Any:
+    """Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps."""
+    level = [value]
+    for _ in range(DEPTH_MAX):
+        level = [
+            part
+            for each in level
+            if isinstance(each, dict | list)
+            for part in (each.values() if isinstance(each, dict) else each)
+        ]
+        if not level:
+            return value
+    raise InvalidInput(path, None, TOO_DEEP)
 
 
 # ---- texts
@@ -97,7 +114,7 @@ def _json_values(path: str, first_line: int, part: bytes) -> Iterator[Any]:
     except UnicodeDecodeError as error:
         raise InvalidInput(path, None, f"expected text in UTF-8 or UTF-16: {error}") from None
     except RecursionError:
-        raise InvalidInput(path, None, "expected objects, got too deeply nested values") from None
+        raise InvalidInput(path, None, TOO_DEEP) from None
 
 
 _SPACE = re.compile(r"\s*")

@@ -11,6 +11,7 @@ import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.schedule.objects import read_values
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.schedule.table import table
 from tests.conformance.cli.test_contract import COMMON, run
@@ -202,3 +203,9 @@ def test_pods_of_recorded_clusters():
             pods = json.load(file)["pods"]["items"]
         for each in pods[:2]:
             assert place([str(path)], each["metadata"]["name"], None, Limits()).details["pod"]
+
+
+def test_values_that_the_decoder_accepts_may_be_too_deep(tmp_path):
+    (tmp_path / "deep.json").write_text("[" * 300 + "]" * 300)
+    with pytest.raises(InvalidInput, match="too deeply nested"):
+        list(read_values(str(tmp_path / "deep.json"), "objects", Limits()))
