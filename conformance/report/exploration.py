@@ -21,7 +21,9 @@ def exploration_lines(result: Result) -> list[str]:
     for id_, why in cast(Mapping[str, str], details.get("not_judged", {})).items():
         if not why.startswith(ENDED_EARLY):
             lines.append(f"{INDENT}not checked: {printable(id_)}: {printable(why)}")
-    if result.verdict is Verdict.VIOLATED and details.get("as_expected") is False:
+    if (
+        result.verdict is Verdict.VIOLATED and details.get("as_expected") is False and ".py" not in result.subject
+    ):  # a model expects nothing
         broken = details["expected_property"]
         lines.append(f"{INDENT}expected: {details['expected']}{f' ({broken})' if broken else ''}")
     bounds = cast(Mapping[str, Mapping[str, Any]], details.get("bounds", {}))

@@ -96,7 +96,7 @@ def properties(
     def named(rule: Rule) -> tuple[str, str]:
         name = name_of(rule)
         counts[name] += 1
-        sentence = (getattr(rule, "func", rule).__doc__ or name.replace("_", " ")).strip().partition("\n")[0]
+        sentence = (getattr(rule, "func", rule).__doc__ or f"The rule {name} is true.").strip().partition("\n")[0]
         return name if counts[name] == 1 else f"{name}_{counts[name]}", sentence
 
     def holds(rule: Rule, stored: Stored, *_: object) -> bool:
