@@ -495,7 +495,8 @@ def test_an_object_after_the_deletion_of_its_collection(resource, policy, marks,
     logs.write("admin", resource, "n/a", spec={})
     logs.read("admin", resource)
     logs.audit[-1] |= {"verb": "deletecollection", "requestObject": {"propagationPolicy": policy}}
-    logs.revision += 1  # of the deletion
+    logs.write("admin", resource, "n/a", spec={})  # the version of the deletion
+    elsewhere(logs)
     logs.write("admin", resource, "n/a", spec={}, metadata=marks | {"finalizers": marks.get("finalizers", ["x"])})
     assert violated(logs, AUDIT) == (None if is_legal else "acknowledged_write_is_kept")
 
