@@ -35,6 +35,8 @@ class People(ABC):
         self.is_calm = False
         self.complaint: tuple[str, str] | None = None
         """A property that they have seen violated, and how."""
+        self.checked: set[str] = set()
+        """The properties that they could have seen violated."""
         self._stream, self._due = stream, 0.0
 
     @property

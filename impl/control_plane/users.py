@@ -95,6 +95,8 @@ class Users(People):
             is_new = found.code == CREATED
         value = replicated(name, self._replicas(application), _pod(application, "app:1"))
         owner = yield create(application.resource.path(namespace), value)
+        if is_new:
+            self.checked.add("own_writes_seen")
         if owner.code == MISSING and is_new:
             self.complaint = "own_writes_seen", f"a server denied the namespace {namespace} to the user who had created it"
         ports: Any = [{"port": 80}]

@@ -35,6 +35,8 @@ class Counter(People):
             yield create(POD_DISRUPTION_BUDGETS.path("default"), {"metadata": {"name": "budget"}, "spec": spec})
         elif found.code in OK_CODES:
             shown = int((found.body["metadata"].get("annotations") or {}).get(self._annotation, "0"))
+            if self._acknowledged:
+                self.checked.add("updates_kept")
             if shown < self._acknowledged:
                 self.complaint = "updates_kept", f"{self._annotation} was {self._acknowledged}, and then {shown}"
             if old:

@@ -1,6 +1,27 @@
-"""How a property is reported as violated while a cluster runs."""
+"""The properties that are checked while a cluster runs, and how one is reported as violated."""
 
-from __future__ import annotations
+NEEDS = {
+    "evicted_for_a_taint": "evictions by taints",
+    "gone_nodes_get_no_pods": "bindings after the deletion of a node",
+    "node_has_instance": "deletions of Nodes",
+    "outage_evicts_nobody": "time in which all nodes are unreachable",
+    "own_writes_seen": "writes into new namespaces",
+    "owned_objects_stay": "objects that belong to a ServiceAccount",
+    "pods_end_first": "deletions of running pods",
+    "pods_in_order": "second pod of a StatefulSet",
+    "rejected_leaders_look": "rejected renewals of a Lease",
+    "released_pods_stay": "pods that are taken from their ReplicaSet",
+    "remaining_objects_shown": "namespaces that become empty",
+    "replicas_not_exceeded": "creations of pods by ReplicaSets while all outcomes are known",
+    "room_on_nodes": "bindings",
+    "routes_stay": "deletions of routes",
+    "silent_nodes_only": "nodes whose state becomes unknown",
+    "spread_over_nodes": "bindings of pods with anti-affinity",
+    "stopped_leaders_release": "leaders that are told to stop",
+    "unique_pod_cidr": "nodes that get a pod CIDR",
+    "updates_kept": "workload `scripts`",
+}
+"""What must happen in a run for each property to be checked."""
 
 
 class Broken(Exception):

@@ -22,8 +22,8 @@ ALIVE_SHARE = 0.6
 class Evictions:
     """Looks at each change of the store."""
 
-    def __init__(self, cluster: Cluster, truth: Truth) -> None:
-        self._cluster, self._truth = cluster, truth
+    def __init__(self, cluster: Cluster, truth: Truth, checked: set[str]) -> None:
+        self._cluster, self._truth, self._checked = cluster, truth, checked
         self._came: dict[str, int] = {}
         """When each node was created."""
         self._tainted: dict[str, int] = {}
@@ -46,6 +46,8 @@ class Evictions:
         elif value["kind"] == "Node":
             if any(has_condition(each, "Ready") for each in (*self._truth.all("Node"), change.old) if each):
                 self._reachable = now
+            elif self._is_outage(now):
+                self._checked.add("outage_evicts_nobody")
             name = value["metadata"]["name"]
             self._is_silent(name, change, now)
             if any(_is_maintained(each) for each in (change.old, change.new) if each):
@@ -59,6 +61,8 @@ class Evictions:
         """Only a node that has fallen silent is given up."""
         was_unknown, is_unknown = (each is not None and _is_unknown(each) for each in (change.old, change.new))
         alive_ms = ALIVE_SHARE * self._cluster.options.times.silence_s * 1000
+        if is_unknown and not was_unknown:
+            self._checked.add("silent_nodes_only")
         if is_unknown and not was_unknown and now - self._renewed.get(name, (-inf, -inf))[0] < alive_ms:
             raise Broken("silent_nodes_only", f"{name} was given up, though it renews its Lease")
 
@@ -68,14 +72,19 @@ class Evictions:
         if node is None or now - self._came.get(name, -inf) < MOMENT_MS:
             return  # the pod may be one of the node before
         pod, is_tainted = old["metadata"]["name"], taints_of(node, "NoExecute") or now - self._tainted.get(name, -inf) < MOMENT_MS
-        if new and _is_evicted(new) and not _is_evicted(old) and not is_tainted:
+        is_evicted = new is not None and _is_evicted(new) and not _is_evicted(old)
+        if is_evicted:
+            self._checked.add("evicted_for_a_taint")
+        if is_evicted and not is_tainted:
             raise Broken("evicted_for_a_taint", f"{pod} was evicted from {name}, which has no taint")
         is_maintained = _is_maintained(node) or now - self._maintained.get(name, -inf) < MOMENT_MS
-        if new and _is_evicted(new) and not _is_evicted(old) and not is_maintained and self._is_outage(now):
+        if is_evicted and not is_maintained and self._is_outage(now):
             raise Broken("outage_evicts_nobody", f"{pod} was evicted from {name}, though no node is reachable")
         marks = new["metadata"] if new else {"deletionTimestamp": ""}
-        is_at_once = "deletionTimestamp" in marks and not marks.get("deletionGracePeriodSeconds")
-        if is_at_once and "deletionTimestamp" not in old["metadata"] and old["status"]["phase"] not in ENDED:
+        if "deletionTimestamp" not in marks or "deletionTimestamp" in old["metadata"] or old["status"]["phase"] in ENDED:
+            return
+        self._checked.add("pods_end_first")
+        if not marks.get("deletionGracePeriodSeconds"):
             raise Broken("pods_end_first", f"{pod} was deleted at once, though it runs on {name}")
 
     def _is_outage(self, now: int) -> bool:

@@ -21,8 +21,8 @@ GONE = 404
 class Nodes:
     """Looks at each change of the store, and at what was asked of the cloud before."""
 
-    def __init__(self, cluster: Cluster, truth: Truth) -> None:
-        self._cluster, self._truth = cluster, truth
+    def __init__(self, cluster: Cluster, truth: Truth, checked: set[str]) -> None:
+        self._cluster, self._truth, self._checked = cluster, truth, checked
         self._asked = 0
         """The number of calls that were judged."""
         self._missed: dict[str, int] = {}
@@ -46,12 +46,14 @@ class Nodes:
             self._missed[name] = self._cluster.world.now_ms
 
     def _has_own_addresses(self, node: Object) -> None:
+        self._checked.add("unique_pod_cidr")
         name = node["metadata"]["name"]
         for each in self._truth.all("Node"):
             if _addresses(each) == _addresses(node) and each["metadata"]["name"] != name:
                 raise Broken("unique_pod_cidr", f"{name} got {_addresses(node)}, which {each['metadata']['name']} has")
 
     def _may_lose_route(self, call: DeleteRoute) -> None:
+        self._checked.add("routes_stay")
         has_asked = self._cluster.world.now_ms - self._missed.get(call.node, -inf) < ASKED_MS
         for each in () if has_asked else self._truth.all("Node"):
             if each["metadata"]["name"] == call.node and _addresses(each) == call.cidr:

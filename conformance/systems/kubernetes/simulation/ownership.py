@@ -14,11 +14,15 @@ ACCOUNT = "kubernetes.io/service-account.name"
 class Ownership:
     """Looks at each change of the store."""
 
-    def __init__(self, truth: Truth) -> None:
-        self._truth = truth
+    def __init__(self, truth: Truth, checked: set[str]) -> None:
+        self._truth, self._checked = truth, checked
 
     def take(self, change: Change) -> None:
         """Judge a change. Raises Broken."""
+        if change.new is not None and change.new["kind"] == "Pod" and _is_examined(change.new):
+            self._checked.add("released_pods_stay")
+        if change.new is not None and change.new["kind"] in ("ConfigMap", "Secret") and any(_accounts(change.new)):
+            self._checked.add("owned_objects_stay")
         if change.old is None or "deletionTimestamp" in change.old["metadata"]:
             return
         if change.new is not None and "deletionTimestamp" not in change.new["metadata"]:

@@ -17,17 +17,11 @@ IN_VAIN = 3
 """So many rejections in a row cannot come from requests that were under way."""
 
 
-def judge_release(leader: str, is_tried: bool) -> None:
-    """Judge a leader that has to stop: whether it has tried to release its Lease. Raises Broken."""
-    if not is_tried:
-        raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire")
-
-
 class Renewals:
     """Looks at each answer of an API server."""
 
-    def __init__(self, truth: Truth) -> None:
-        self._truth = truth
+    def __init__(self, truth: Truth, checked: set[str]) -> None:
+        self._truth, self._checked = truth, checked
         self._rejected: Counter[str] = Counter()
         """The renewals of each client that were rejected since it has read its Lease."""
 
@@ -39,8 +33,15 @@ class Renewals:
         if request.method != "PUT" or response.code != CONFLICT:
             del self._rejected[call.sender]
             return
+        self._checked.add("rejected_leaders_look")
         self._rejected[call.sender] += 1
         name, holder = request.path.removeprefix(LEASES), json.decode(request.body)["spec"]["holderIdentity"]
         holders = [each["spec"]["holderIdentity"] for each in self._truth.all("Lease") if each["metadata"]["name"] == name]
         if self._rejected[call.sender] == IN_VAIN and holder in holders:
             raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again")
+
+    def take_release(self, leader: str, is_tried: bool) -> None:
+        """Check that a leader that has to stop has tried to release its Lease. Raises Broken."""
+        self._checked.add("stopped_leaders_release")
+        if not is_tried:
+            raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire")

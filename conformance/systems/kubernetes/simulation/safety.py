@@ -37,8 +37,10 @@ class Safety:
         """When each pod was ready that is not any more."""
         self._gone: dict[str, int] = {}
         """When each node was deleted."""
-        self._nodes, self._renewals = Nodes(cluster, truth), Renewals(truth)
-        self._parts = Evictions(cluster, truth), Ownership(truth), self._nodes
+        self.checked: set[str] = set()
+        """The properties that a change could have violated."""
+        self._nodes, self.renewals = Nodes(cluster, truth, self.checked), Renewals(truth, self.checked)
+        self._parts = Evictions(cluster, truth, self.checked), Ownership(truth, self.checked), self._nodes
 
     def take(self, change: Change) -> None:
         """Judge a change. Raises Broken."""
@@ -59,13 +61,14 @@ class Safety:
             case "Node" if change.new is None:
                 name = value["metadata"]["name"]
                 self._gone[name] = self._cluster.world.now_ms
+                self.checked.add("node_has_instance")
                 if self._has_machine(name) and FILED not in value["metadata"].get("labels", {}):
                     raise Broken("node_has_instance", f"the Node {name} was deleted, though its machine exists")
 
     def take_answer(self, call: Call, response: Response) -> None:
         """Judge an answer of an API server. Raises Broken."""
         self._nodes.take_answer(call, response)
-        self._renewals.take(call, response)
+        self.renewals.take(call, response)
 
     def _has_machine(self, node: str) -> bool:
         """Whether it runs, or could. One that is new in the cloud may still lose the Node of the one before."""
@@ -90,6 +93,7 @@ class Safety:
             return
         most = max([replicas for until, replicas in wanted if until > now - LATE_MS] + [wanted[-1][1]])
         present = sum(1 for each in self._active() if controller_of(each) == owner)
+        self.checked.add("replicas_not_exceeded")
         if present > most:
             raise Broken("replicas_not_exceeded", f"{present} pods like {pod['metadata']['name']}, where {most} were wanted")
 
@@ -98,11 +102,14 @@ class Safety:
         (namespace, name), ordinal = key_of(pod), int(pod["metadata"]["labels"]["apps.kubernetes.io/pod-index"])
         before = Key(namespace, f"{name.rpartition('-')[0]}-{ordinal - 1}")
         is_ready = any(_is_ready(each) for each in self._truth.all("Pod") if key_of(each) == before)
+        if ordinal:
+            self.checked.add("pods_in_order")
         if ordinal and not is_ready and now - self._ready.get(before, -inf) > ASKED_MS:
             raise Broken("pods_in_order", f"{name} was created, though {before.name} is not ready")
 
     def _has_ended(self, namespace: str) -> None:
         """A namespace that is said to be empty has no pods that are still being deleted."""
+        self.checked.add("remaining_objects_shown")
         for each in self._truth.all("Pod"):
             if each["metadata"]["namespace"] == namespace and "deletionTimestamp" in each["metadata"]:
                 name = each["metadata"]["name"]
@@ -112,10 +119,13 @@ class Safety:
         """A node has room for a new pod."""
         name = pod["spec"]["nodeName"]
         node = next((each for each in self._truth.all("Node") if each["metadata"]["name"] == name), None)
+        if self._gone:
+            self.checked.add("gone_nodes_get_no_pods")
         if node is None:
             self._is_new(pod, name)
             return
         used = sum(_millicores(each) for each in self._active() if each["spec"].get("nodeName") == name)
+        self.checked.add("room_on_nodes")
         if used > 1000 * int(node["status"]["allocatable"]["cpu"]):
             raise Broken("room_on_nodes", f"{pod['metadata']['name']} was bound to {name}, which has no room for it")
         if pod["spec"].get("affinity"):
@@ -130,6 +140,7 @@ class Safety:
 
     def _is_alone(self, pod: Object, node: str) -> None:
         """A pod that must not be beside others of its application is the only one on its node."""
+        self.checked.add("spread_over_nodes")
         application = pod["metadata"]["labels"]["app"]
         on_node = [each for each in self._active() if each["spec"].get("nodeName") == node]
         for each in on_node:

@@ -13,11 +13,10 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.simulation import repetition
-from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
+from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Broken
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
-from kubeproof.conformance.systems.kubernetes.simulation.renewals import judge_release
 from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
 from kubeproof.impl.control_plane.bugs import switched_on
 from kubeproof.impl.control_plane.cluster import SHORT, Cluster, Flags, Options
@@ -90,11 +89,11 @@ class _Simulation:
         if "upgrade" in plan.faults:
             for machine in self._cluster.masters:
                 upgrade(self._cluster, machine, OLD)
+        self._safety = Safety(self._cluster, self._recording.truth)
         for each in self._cluster.components:
-            each.released = partial(judge_release, each.name)
+            each.released = partial(self._safety.renewals.take_release, each.name)
             if each.lease == RECORDED:
                 self._recording.watch(each)
-        self._safety = Safety(self._cluster, self._recording.truth)
         self._recording.judge_change = self._safety.take
         self._recording.judge_answer = self._safety.take_answer
         late = tuple(dict.fromkeys(name for each in workloads.values() for name in each.late)) or COLLECTIONS
@@ -117,7 +116,9 @@ class _Simulation:
         violations = [(each.property, each.reason) for each in judged.violations] + ([(CONVERGENCE, failure)] if failure else [])
         held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
         unknown = {name: judged.remark for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN}
-        details = self._details() | judged_as([*held, CONVERGENCE], dict(violations), {**judged.not_judged, **unknown})
+        held += sorted(self._safety.checked.union(*[each.checked for each in self._people.values()]))
+        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(judged.not_judged) | unknown
+        details = self._details() | judged_as([*held, CONVERGENCE], dict(violations), lacking)
         if violations:
             return Outcome(Verdict.VIOLATED, *violations[0], details)
         return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)

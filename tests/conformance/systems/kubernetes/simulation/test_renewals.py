@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
-from kubeproof.conformance.systems.kubernetes.simulation.renewals import LEASES, Renewals, judge_release
+from kubeproof.conformance.systems.kubernetes.simulation.renewals import LEASES, Renewals
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.messages import Call
 
@@ -20,7 +20,7 @@ def renewals(holder: str, *answers: tuple[str, int]) -> None:
     """The answers to a candidate, by method and code."""
     lease = {"metadata": {"name": "scheduler"}, "spec": {"holderIdentity": holder}}
     truth: Any = SimpleNamespace(all=lambda _kind: [lease])
-    judge = Renewals(truth)
+    judge = Renewals(truth, set())
     for method, code in answers:
         judge.take(Call("scheduler-1", 1, Request(method, f"{LEASES}scheduler", body=SENT), 1.0), Response(code, {}))
 
@@ -36,6 +36,6 @@ def test_others_may_be_rejected() -> None:
 
 
 def test_a_leader_that_is_told_to_stop_releases_its_lease() -> None:
-    judge_release("scheduler-1", is_tried=True)
+    Renewals(None, set()).take_release("scheduler-1", is_tried=True)
     with pytest.raises(Broken, match="scheduler-1 was told to stop, and leaves its Lease to expire"):
-        judge_release("scheduler-1", is_tried=False)
+        Renewals(None, set()).take_release("scheduler-1", is_tried=False)

@@ -27,6 +27,8 @@ def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
 def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     outcome = run(seed, topology=topology, nodes=4)
     assert outcome.verdict is Verdict.HOLDS, outcome
+    assert {"room_on_nodes", "unique_pod_cidr", "bind_within_capacity"} <= outcome.details["properties"].keys()
+    assert outcome.details["not_judged"]["updates_kept"] == "no workload `scripts`"
 
 
 @pytest.mark.slow
