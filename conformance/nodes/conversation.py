@@ -10,7 +10,7 @@ import msgspec
 
 from kubeproof.conformance.nodes import protocol
 from kubeproof.conformance.nodes.process import Process, shown
-from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.ndjson import depth_of, explained
 from kubeproof.conformance.run.verdict import InvalidInput
 
 OBSERVE = protocol.encoded(protocol.Observe())
@@ -154,13 +154,4 @@ def _depth(line: bytes) -> int:
     """Return the nesting depth of a line of JSON, or 0 if it has too few brackets to be nested too deeply."""
     if line.count(b"{") + line.count(b"[") <= DEPTH_MAX:
         return 0
-    deepest, level = 0, [msgspec.json.decode(line)]
-    while level:
-        deepest += 1
-        level = [inner for outer in level for inner in _inside(outer)]
-    return deepest
-
-
-def _inside(value: object) -> list[object]:
-    inner = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return [each for each in inner if isinstance(each, dict | list)]
+    return depth_of(msgspec.json.decode(line))

@@ -153,6 +153,15 @@ def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     yield from blocks
 
 
+def depth_of(value: object) -> int:
+    """The number of objects and arrays that are inside each other in a decoded value."""
+    deepest, level = 0, [value]
+    while containers := [each for each in level if isinstance(each, dict | list)]:
+        deepest += 1
+        level = [inner for outer in containers for inner in (outer.values() if isinstance(outer, dict) else outer)]
+    return deepest
+
+
 def line_ends(text: bytes) -> int:
     """The number of line ends. `replace` finds them several times as fast as `count`."""
     return len(text) - len(text.replace(b"\n", b""))

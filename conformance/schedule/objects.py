@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.ndjson import depth_of, read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -73,17 +73,9 @@ def read_values(path: str, expected: str, limits: Limits) -> Iterator[Any]:
 
 def _shallow(path: str, value: Any) -> Any:
     """Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps."""
-    level = [value]
-    for _ in range(DEPTH_MAX):
-        level = [
-            part
-            for each in level
-            if isinstance(each, dict | list)
-            for part in (each.values() if isinstance(each, dict) else each)
-        ]
-        if not level:
-            return value
-    raise InvalidInput(path, None, TOO_DEEP)
+    if depth_of(value) > DEPTH_MAX:
+        raise InvalidInput(path, None, TOO_DEEP)
+    return value
 
 
 # ---- texts
