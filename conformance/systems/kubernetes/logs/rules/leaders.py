@@ -6,7 +6,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import described
@@ -102,28 +102,30 @@ class Leaders(Rule):
         first, last = max(window.first, request.at), window.last
         if request.is_new or (request.at and window.first < request.at and request.verb == "delete"):
             window, first, last = Window(request, None, None), request.at, request.at
-        held = [self._held_by_others(role, first, last) for role in self.processes.roles(request.actor)]
+        held = [self._held_by_others(role, request, first, last) for role in self.processes.roles(request.actor)]
         if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
-            actor = self.processes.actors[request.actor]
+            actor, holder = self.processes.actors[request.actor], spec.holder_identity or "nobody"
             if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
                 self._reported.add(key)
                 self.violated(
                     ID,
-                    f"{actor} {write.what} while {spec.holder_identity} holds Lease {lease.life.name}",
-                    (lease.place, f"{spec.holder_identity} holds the Lease at resourceVersion {lease.at}"),
+                    f"{actor} {write.what} while {holder} holds Lease {lease.life.name}",
+                    (lease.place, f"{holder} holds the Lease at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),
                     is_certain=partial(self.clocks.confirms, window),
                 )
 
-    def _held_by_others(self, role: Role, first: int, last: int | None) -> Version | None:
-        """The version of a Lease at the first revision, if other processes hold it up to the last."""
+    def _held_by_others(self, role: Role, request: Request, first: int, last: int | None) -> Version | None:
+        """The version of a Lease at the first revision, if it is not the actor's up to the last."""
         versions = self.history.versions("leases", role.lease, first)
         if not versions or versions[0].at > first:
             return None
         holders = self.processes.holders[role.lease]
         for version, next_ in zip(versions, [*versions[1:], None], strict=True):
             spec = election_in(version)
-            if spec is None or not version.exists or spec.holder_identity not in holders:
+            if spec is None or not version.exists:
+                return None
+            if spec.holder_identity not in holders and (spec.holder_identity or not self._is_long_free(version, role, request)):
                 return None
             if spec.holder_identity in role.identities:
                 self._note_holder(role)
@@ -135,3 +137,13 @@ class Leaders(Rule):
             if next_ is None or (last is not None and next_.at > last):
                 break
         return versions[0]
+
+    def _is_long_free(self, release: Version, role: Role, request: Request) -> bool:
+        """Workers may finish a moment after a release. A holder whose Lease another process has released cannot know that."""
+        write, held = release.write, release.before and election_in(release.before)
+        if write is None or not held or request.began - write.ended <= CLOCKS_DIFFER_S + self.clocks.shown_s:
+            return False
+        releaser = self.processes.role(write.actor, role.lease)
+        return held.holder_identity not in role.identities or (
+            releaser is not None and held.holder_identity in releaser.identities
+        )

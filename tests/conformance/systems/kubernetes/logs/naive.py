@@ -421,24 +421,23 @@ def lease_takeover_after_expiry(logs: Logs) -> bool:
 
 
 def one_active_leader(logs: Logs) -> bool:
-    """A user that holds the Lease at some time writes something while another one holds it."""
-    everything = sorted(writes(logs), key=lambda write: write.version)
-    leases = [write for write in everything if "leaseTransitions" in write.spec]
-    actions = [(write.version, write.user, write.object) for write in everything]
-    actions += [(last_write_before(logs, line) + 0.5, line["user"]["username"], ("", "")) for line in bindings(logs)]
-    for version, user, object_ in actions:
-        for name in {lease.name for lease in leases} if object_[0] != "leases" else ():
-            earlier = [lease for lease in leases if lease.name == name and lease.version < version]
-            held = [lease for lease in earlier if lease.spec["holderIdentity"]]
-            candidates = [each.user for each in leases if each.spec["holderIdentity"]]
-            if (
-                held
-                and earlier[-1] is held[-1]
-                and user in candidates
-                and user not in [each.user for each in leases if each.spec["holderIdentity"] == held[-1].spec["holderIdentity"]]
-            ):
-                return True
+    """A user that holds the Lease at some time writes something while it does not, unless another one has released it."""
+    leases = [write for write in writes(logs) if "leaseTransitions" in write.spec]
+    actions = [(write.version, write.user) for write in writes(logs) if write.resource != "leases"]
+    actions += [(last_write_before(logs, line) + 0.5, line["user"]["username"]) for line in bindings(logs)]
+    for version, user in actions:
+        own = {lease.spec["holderIdentity"] for lease in leases if lease.user == user} - {""}
+        earlier = sorted([lease for lease in leases if lease.version < version], key=lambda lease: lease.version)
+        holders = [lease.spec["holderIdentity"] for lease in earlier]
+        if not own or not holders or holders[-1] in own:
+            continue
+        if holders[-1] or (len(holders) > 1 and (holders[-2] not in own or _has_held(leases, earlier[-1].user, holders[-2]))):
+            return True
     return False
+
+
+def _has_held(leases, user, identity):
+    return any((lease.user, lease.spec["holderIdentity"]) == (user, identity) for lease in leases)
 
 
 def no_evict_healthy(logs: Logs) -> bool:

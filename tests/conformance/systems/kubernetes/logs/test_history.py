@@ -531,3 +531,15 @@ def test_a_printed_list_is_one_moment():
     ]
     result = checked({"list": encoded([{"apiVersion": "v1", "kind": "List", "metadata": {}, "items": items}])})
     assert [each.property for each in result.violations] == ["unique_cluster_ip"]
+
+
+@pytest.mark.parametrize(
+    ("releaser", "later_s", "is_violated"), [("scheduler-1", 9, True), ("scheduler-1", 1, False), ("scheduler-2", 9, False)]
+)
+def test_a_write_after_a_release(releaser, later_s, is_violated):
+    logs = Logs()
+    logs.lease("scheduler-1", LEASE, "one")
+    logs.lease(releaser, LEASE, "")
+    logs.now += later_s - 9
+    logs.write("scheduler-1", "pods", "n/a", spec={})
+    assert (result_of(logs, AUDIT).properties.get("one_active_leader") == "violated") == is_violated
