@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from msgspec import json as msgspec_json
 
+import kubeproof
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -311,3 +312,8 @@ def test_a_recording_about_which_nothing_is_promised_does_not_hold(tmp_path: Pat
     result = check_file(str(path), None, Limits())
     assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {})
     assert result.message.startswith("no property was checked: ")
+
+
+def test_members_that_only_bootstrap_must_apply_the_same_entries(tmp_path):
+    kubeproof.simulate(events=60, seed=2, out=tmp_path / "run.ndjson")
+    assert kubeproof.check(tmp_path / "run.ndjson").properties == {"state_machine_safety": "holds"}

@@ -10,6 +10,7 @@ def lacking_in(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
     """The ids of the properties that the events so far could not have violated, each with what they lack."""
     sent = {kind for kind, _, _ in cluster.last_sent}
     has_ready = any(node.storage.readys for node in cluster.nodes.values())
+    appliers = sum(1 for node in cluster.nodes.values() if node.applied)
     needs = (
         (cluster.has_campaign, "no election", (properties.MONOTONE_TERM, properties.CONFIG_CHANGE, properties.NO_PANIC)),
         (
@@ -25,8 +26,13 @@ def lacking_in(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
                 properties.MONOTONE_COMMIT,
                 properties.COMMIT_QUORUM,
                 properties.LEADER_COMPLETENESS,
-                properties.STATE_MACHINE_SAFETY,
             ),
+        ),
+        # The entries with which a cluster is bootstrapped are applied without any leader.
+        (
+            cluster.has_commit_by_leader() or appliers > 1,
+            "no entry that two nodes have applied",
+            (properties.STATE_MACHINE_SAFETY,),
         ),
         ("MsgAppResp" in sent, "no response to an append", (properties.LOG_MATCHING,)),
         (sent & {"MsgApp", "MsgHeartbeat", "MsgSnap"}, "no append, heartbeat or snapshot", (properties.LEADER_ONLY,)),
