@@ -9,6 +9,7 @@ from random import Random
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.schedule.objects import Found, Lists, kind_of
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
@@ -33,7 +34,7 @@ def admitted(path: str, new: Found, cluster: Lists) -> Object:
     """The object of the file at `path` after defaulting and admission. Raises InvalidInput if the API server rejects it."""
     kind, value = new
     namespace = value["metadata"]["namespace"]
-    server = Alone(lambda: NOW, Random(0))
+    server = Alone(lambda: NOW, Random(0), libraries=LIBRARIES)
     account = value["spec"].get("serviceAccountName") or "default"
     # Few dumps have these two, and a manifest's namespace may be created with it. Those of the cluster replace them.
     _store(server, "namespaces", [{"metadata": {"name": namespace}}])

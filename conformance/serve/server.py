@@ -24,6 +24,7 @@ from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.store import Server
@@ -61,7 +62,7 @@ def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
         clock, seed = Clock(_now), randbits(SEED_BITS)
         output = stack.enter_context(open_run(options.out))
         recording = Recording(output, run_events.Options(seed=seed, time=clock.time, revision=store.store.revision))
-        alone = Alone(clock, Random(seed), store)
+        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES)
         save = journal.sync if journal else _nothing
         save()
         handler = Handler(alone, clock, save, recording)

@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.apiserver.context import Context
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.store import Server, StoreError
@@ -22,15 +23,22 @@ Result = TypeVar("Result")
 class Alone:
     """A control plane without controllers. `now` returns the time as metadata shows it. It answers as the real server does."""
 
-    def __init__(self, now: Callable[[], str], random: Random, store: Server | None = None, bugs: Bugs = AS_RELEASED) -> None:
-        self._now, self._random, self._bugs = now, random, bugs
+    def __init__(
+        self,
+        now: Callable[[], str],
+        random: Random,
+        store: Server | None = None,
+        bugs: Bugs = AS_RELEASED,
+        libraries: Libraries | None = None,
+    ) -> None:
+        self._now, self._random, self._bugs, self._libraries = now, random, bugs, libraries
         self.store = store or Server.alone()
         self.restart()
         self.run(bootstrap(self.api, self.context()))
 
     def context(self) -> Context:
         """The context of a request that comes now."""
-        return Context(self._now(), self._random)
+        return Context(self._now(), self._random, libraries=self._libraries)
 
     def handle(self, request: Request) -> Response:
         """Answer a request. The body of the answer to a watch is a Watch, whose events come with later requests."""

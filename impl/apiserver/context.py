@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
@@ -34,6 +35,8 @@ class Context:
     """The version that the server must have seen for a better answer."""
     token_key: str = ""
     """The key with which a new cluster signs tokens, in hexadecimal. If it is empty, it comes from `random`."""
+    libraries: Libraries | None = None
+    """RE2 and CEL. Simulated and explored clusters have none."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from types import MappingProxyType
 from typing import Any, ClassVar, NamedTuple
 
 from kubeproof.impl.apiserver.errors import Cause
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import SUBDOMAIN, NameFormat
 
 Object = dict[str, Any]
@@ -119,6 +120,17 @@ class Strategy:
     def validate(self, value: Object, old: Object | None, subresource: str) -> Iterable[Cause]:  # noqa: ARG002
         """All problems of an object, and with an `old` one those of the change."""
         return ()
+
+    def validate_with(
+        self,
+        value: Object,
+        old: Object | None,
+        subresource: str,
+        libraries: Libraries | None,
+        warnings: list[str],  # noqa: ARG002
+    ) -> Iterable[Cause]:
+        """As `validate`, in whose place it is written for kinds that need RE2 or CEL, or that warn."""
+        return self.validate(value, old, subresource)
 
     def grace_period(self, value: Object, wanted: int | None) -> int | None:  # noqa: ARG002
         """The seconds that a deleted object goes on. None: the kind has no grace period, and needs no second deletion."""

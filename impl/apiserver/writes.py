@@ -47,7 +47,7 @@ def _create(write: Write, value: Object, admission: Admission, context: Context)
     metadata.begin(value, strategy, context.now, context.random)
     strategy.prepare_for_create(value)
     strategy.note_time(value, None, context.now)
-    require_valid(target, value, None)
+    require_valid(target, value, None, context)
     yield from admission.validate(write, context)
     name = value["metadata"]["name"]
     key = target._replace(name=name).key
@@ -179,7 +179,7 @@ def _prepare(target: Target, value: Object, old: Object, context: Context) -> No
     strategy.note_time(value, old, context.now)
     metadata.carry_over(value, old, is_new_generation=strategy.is_new_generation(value, old, target.subresource))
     given["resourceVersion"] = before["resourceVersion"]
-    require_valid(target, value, old)
+    require_valid(target, value, old, context)
 
 
 def read(target: Target) -> Operation[Object]:
@@ -193,11 +193,11 @@ def read(target: Target) -> Operation[Object]:
 # ---- errors
 
 
-def require_valid(target: Target, value: Object, old: Object | None) -> None:
+def require_valid(target: Target, value: Object, old: Object | None, context: Context) -> None:
     """Raise ApiError with all problems of an object."""
     causes = [
         *metadata.validated(value, old, target.kind.strategy),
-        *target.kind.strategy.validate(value, old, target.subresource),
+        *target.kind.strategy.validate_with(value, old, target.subresource, context.libraries, context.warnings),
     ]
     if causes:
         raise invalid(target, value, causes)

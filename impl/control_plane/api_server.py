@@ -13,6 +13,7 @@ from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import ApiError, internal_error
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.server_endpoints import register
@@ -93,13 +94,14 @@ class ApiServerProcess(Process):
         compaction_s: float = COMPACTION_S,
         history: int = HISTORY_LIMIT,
         token_key: str = "",
+        libraries: Libraries | None = None,
     ) -> None:
         """It remembers `history` changes of each kind."""
         super().__init__(name, machine, connections)
         self.bugs, self.address, self._compaction_s, self._history = bugs, address, compaction_s, history
         self.api: ApiServer | None = None
         """None while it reads the store."""
-        self._stores, self._observer, self._token_key = stores, observer, token_key
+        self._stores, self._observer, self._token_key, self._libraries = stores, observer, token_key, libraries
         self._random = Random(machine.world.stream(name).below(2**53))
         self.behind_s = 0.0
         """How late it sees the changes of the store."""
@@ -162,7 +164,9 @@ class ApiServerProcess(Process):
         self._do(register(self.address, self._context()), lambda _: None)
 
     def _context(self) -> Context:
-        return Context(timestamp(self.machine.wall), self._random, bugs=self.bugs, token_key=self._token_key)
+        return Context(
+            timestamp(self.machine.wall), self._random, bugs=self.bugs, token_key=self._token_key, libraries=self._libraries
+        )
 
     # ---- messages
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.storage.watch_cache import HISTORY_LIMIT
 from kubeproof.impl.client.candidate import DEFAULT as ELECTION
 from kubeproof.impl.client.candidate import TICKS
@@ -101,6 +102,8 @@ class Options(NamedTuple):
     """Those of etcd's Raft library."""
     token_key: str = ""
     """The key that signs tokens of service accounts, in hexadecimal. If it is empty, it comes from the seed."""
+    libraries: Libraries | None = None
+    """RE2 and CEL, for clusters that real clients use."""
 
 
 class Cluster:
@@ -170,6 +173,7 @@ class Cluster:
             versions_s,
             self.options.flags.history,
             token_key=self.options.token_key,
+            libraries=self.options.libraries,
         )
 
     def _components(self, number: int) -> list[Elected]:

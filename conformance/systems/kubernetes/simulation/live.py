@@ -10,6 +10,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -66,7 +67,9 @@ class LiveCluster:
         self.world = World(plan.seed)
         self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
         is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
-        options = Options(plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key)
+        options = Options(
+            plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
+        )
         self._cluster = Cluster(self.world, options, self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)

@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.references impor
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options
 from kubeproof.impl.apiserver.messages import Request
@@ -79,7 +80,7 @@ class ApiChecker(ComparingChecker):
     def __init__(self) -> None:
         super().__init__(SAME_ANSWERS, "the recording has no response")
         self._clock = Clock()
-        self._server = Alone(self._clock, Random(0))
+        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES)
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._comparison = Comparison()

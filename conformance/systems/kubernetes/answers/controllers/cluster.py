@@ -6,6 +6,7 @@ from collections.abc import Callable, MutableSequence
 from random import Random
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.process import Running, Start
@@ -39,7 +40,7 @@ class Cluster:
         self.now = BEGIN
         self.writes: MutableSequence[Sent] = []
         """Those that have changed something, except for leases and events."""
-        self._server = Alone(lambda: timestamp(self.now), Random(seed))
+        self._server = Alone(lambda: timestamp(self.now), Random(seed), libraries=LIBRARIES)
         self._processes: dict[str, Running] = {}
         self._noted: set[str] = set()
         """The processes whose watches have events."""

@@ -1,0 +1,43 @@
+"""What the API server takes from libraries: RE2, and the parser of CEL. They arrive as an argument, like the clock.
+
+A server without them skips what needs them, and says so in a warning.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Protocol
+
+
+class Match(Protocol):
+    """The part of a text that a pattern matches."""
+
+    def group(self) -> str:
+        """Return that part."""
+
+
+class Pattern(Protocol):
+    """A regular expression in Go's syntax. Matching takes linear time."""
+
+    def search(self, text: str, /) -> Match | None:
+        """Find the first match anywhere in a text."""
+
+    def finditer(self, text: str, /) -> Iterator[Match]:
+        """Find the matches that do not overlap, from left to right."""
+
+
+class Libraries(Protocol):
+    """Both methods are pure functions."""
+
+    def pattern(self, text: str) -> Pattern:
+        """Compile a regular expression. Raises ValueError with the reason."""
+
+    def parse_cel(self, text: str) -> bytes:
+        """Parse an expression and expand its macros, into the protobuf message cel.expr.ParsedExpr. Raises ValueError."""
+
+
+def warn_of_skipped(warnings: list[str], what: str) -> None:
+    """Tell the client once that a feature was skipped, because the server has no libraries."""
+    warning = f"kubeproof has skipped {what}: simulated and explored clusters have neither CEL nor RE2"
+    if warning not in warnings:
+        warnings.append(warning)
