@@ -126,7 +126,7 @@ class Strategy:
         value: Object,
         old: Object | None,
         subresource: str,
-        libraries: Libraries | None,
+        libraries: Libraries | None,  # noqa: ARG002
         warnings: list[str],  # noqa: ARG002
     ) -> Iterable[Cause]:
         """As `validate`, in whose place it is written for kinds that need RE2 or CEL, or that warn."""
