@@ -13,6 +13,7 @@ from typing import Any, ClassVar, NamedTuple
 from kubeproof.impl.apiserver.errors import Cause
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import SUBDOMAIN, NameFormat
+from kubeproof.impl.apiserver.schema import load
 
 Object = dict[str, Any]
 METADATA = ("annotations", "finalizers", "labels", "ownerReferences")
@@ -83,6 +84,14 @@ class Strategy:
 
     def served(self, value: Object) -> Object:
         """The object as clients see it in the version of this kind, from what is stored."""
+        return value
+
+    def loaded(self, stored: Object) -> Object:
+        """A new object from a stored one, in the form in which a write compares it with its own."""
+        return load(stored)
+
+    def persisted(self, value: Object) -> Object:
+        """What the store gets of a valid object."""
         return value
 
     def prepare_for_create(self, value: Object) -> None:

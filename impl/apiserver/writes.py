@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.managed_fields.tracking import keep_times, tracker_of
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.schema import encode, load
+from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -50,7 +50,7 @@ def _create(write: Write, value: Object, admission: Admission, context: Context)
     require_valid(target, value, None, context)
     yield from admission.validate(write, context)
     name = value["metadata"]["name"]
-    key = target._replace(name=name).key
+    key, value = target._replace(name=name).key, strategy.persisted(value)
     try:
         if not context.dry_run:
             return (yield from storage.create(key, value))
@@ -75,7 +75,7 @@ def update(
     """
     while True:
         stored = yield from read(target)
-        old = load(stored)
+        old = target.kind.strategy.loaded(stored)
         value = change(stored)
         if verb == "update":
             _require_uid(target, value, old["metadata"]["uid"])
@@ -141,6 +141,7 @@ def _update(write: Write, stored: Object, admission: Admission, context: Context
     keep_times(value, old)
     yield from admission.validate(write, context)
     is_gone = bool(old["metadata"].get("deletionTimestamp")) and not target.kind.strategy.is_kept(value) and not _grace(old)
+    value = target.kind.strategy.persisted(value)
     if context.dry_run:
         return encode(value), is_gone
     try:

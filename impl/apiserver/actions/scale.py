@@ -45,7 +45,7 @@ def scale(admission: Admission, target: Target, request: Request, context: Conte
         raise method_not_allowed()
 
     def scaled(stored: Object) -> Object:
-        old = load(stored)
+        old = target.kind.strategy.loaded(stored)
         metadata, owned = old["metadata"], _owned(fields.wanted)
         shown = scale_of(old, fields)
         entries = entries_of_scale(metadata.get("managedFields", ()), owned, SCALE.api_version)

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from copy import deepcopy
 from typing import Any
 
 from kubeproof.impl.apiserver.custom import conformity, structural
 from kubeproof.impl.apiserver.custom.definition import condition
 from kubeproof.impl.apiserver.custom.structural import Schema
+from kubeproof.impl.apiserver.custom.versions import Versions
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
 from kubeproof.impl.apiserver.json_paths import found_at
+from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, ScaledFields, Strategy
 
 
@@ -37,24 +38,24 @@ class CustomStrategy(Strategy):
             self.actions = ("scale",)
         self.schema: Schema = version["schema"]["openAPIV3Schema"]
         self._api_version = f"{spec['group']}/{version['name']}"
-        self._stored_version = f"{spec['group']}/{next(each['name'] for each in spec['versions'] if each.get('storage'))}"
+        self._versions = Versions(definition)
         self._selectable = [each["jsonPath"] for each in version.get("selectableFields", ())]
 
     def prune(self, value: Object) -> list[str]:
         is_other = value["kind"] != self.names["kind"]  # which validation rejects
-        return [] if is_other else sorted(structural.prune(value, self.schema))
+        return [] if is_other else structural.prune(value, self.schema)
 
     def default(self, value: Object) -> None:
         structural.default(value, self.schema)
 
-    def stored(self, value: Object) -> Object:
-        return value | {"apiVersion": self._stored_version}
-
     def served(self, value: Object) -> Object:
-        value = deepcopy(value) | {"apiVersion": self._api_version}
-        self.prune(value)
-        self.default(value)
-        return value
+        return self._versions.read(value, self._api_version)
+
+    def loaded(self, stored: Object) -> Object:
+        return load(self.served(stored))
+
+    def persisted(self, value: Object) -> Object:
+        return self._versions.written(value)
 
     def prepare_for_update(self, value: Object, old: Object, subresource: str) -> None:
         if subresource != "status":

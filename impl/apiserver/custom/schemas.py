@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.custom import structure
-from kubeproof.impl.apiserver.custom.structural import Schema
-from kubeproof.impl.apiserver.custom.structure import COMBINATIONS, KEYS, LIST_TYPE, MAP_TYPE, OPEN
+from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, OPEN, Schema
+from kubeproof.impl.apiserver.custom.structure import COMBINATIONS
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")

@@ -9,26 +9,35 @@ from typing import Any
 Schema = dict[str, Any]
 """An OpenAPI schema as a CustomResourceDefinition has it."""
 META = ("apiVersion", "kind", "metadata")
+MIXED, OPEN, EMBEDDED = (f"x-kubernetes-{name}" for name in ("int-or-string", "preserve-unknown-fields", "embedded-resource"))
+LIST_TYPE, MAP_TYPE, KEYS = (f"x-kubernetes-{name}" for name in ("list-type", "map-type", "list-map-keys"))
 
 
-def prune(value: Any, schema: Schema, *, is_resource: bool = True, path: str = "") -> Iterator[str]:
-    """Remove the fields that a schema does not have, and yield their paths. Resources keep their metadata."""
+def of_field(schema: Schema, name: str) -> Schema | None:
+    """The schema of a field, or None if there is none."""
+    found = schema.get("properties", {}).get(name, schema.get("additionalProperties"))
+    return found if isinstance(found, dict) else None
+
+
+def prune(value: Any, schema: Schema, *, is_resource: bool = True) -> list[str]:
+    """Remove the fields that a schema does not have, and return their paths. Resources keep their metadata."""
+    return sorted(path.removeprefix(".") for path in _pruned(value, schema, is_resource=is_resource))
+
+
+def _pruned(value: Any, schema: Schema, *, is_resource: bool = False, is_open: bool = False) -> Iterator[str]:
+    is_open = is_open or schema.get(OPEN, False)
     if isinstance(value, list):
         for number, each in enumerate(value):
-            yield from prune(each, schema.get("items", {}), is_resource=False, path=f"{path}[{number}]")
-    if not isinstance(value, dict):
-        return
-    for name in [*value]:
-        place = f"{path}.{name}" if path else name
-        inner = _of_field(schema, name)
-        if is_resource and name in META:
-            continue
-        if inner is not None:
-            is_embedded = bool(inner.get("x-kubernetes-embedded-resource"))
-            yield from prune(value[name], inner, is_resource=is_embedded, path=place)
-        elif not schema.get("x-kubernetes-preserve-unknown-fields"):
-            del value[name]
-            yield place
+            yield from (f"[{number}]{path}" for path in _pruned(each, schema.get("items", {}), is_open=is_open))
+    elif isinstance(value, dict):
+        kept = META if is_resource or schema.get(EMBEDDED) else ()
+        for name in [name for name in value if name not in kept]:
+            if name in schema.get("properties", ()) or "additionalProperties" in schema:
+                if isinstance(value[name], dict | list):
+                    yield from (f".{name}{path}" for path in _pruned(value[name], of_field(schema, name) or {}))
+            elif not is_open:
+                del value[name]
+                yield f".{name}"
 
 
 def default(value: Any, schema: Schema) -> None:
@@ -41,23 +50,29 @@ def default(value: Any, schema: Schema) -> None:
             default(value[number], items)
     if not isinstance(value, dict):
         return
-    for name in [*schema.get("properties", {}), *value]:
-        inner = _of_field(schema, name)
-        if inner is None:
+    for name, each in schema.get("properties", {}).items():
+        if name not in value and each.get("default") is not None:
+            value[name] = deepcopy(each["default"])
+    for name in [*value]:
+        if (inner := of_field(schema, name)) is None:
             continue
-        is_missing = name not in value or (value[name] is None and not inner.get("nullable"))
-        if is_missing and inner.get("default") is not None:
+        if value[name] is None and not inner.get("nullable"):
+            if inner.get("default") is None:
+                del value[name]
+                continue
             value[name] = deepcopy(inner["default"])
-        elif is_missing:
-            value.pop(name, None)
-        if name in value:
-            default(value[name], inner)
+        default(value[name], inner)
 
 
-def _of_field(schema: Schema, name: str) -> Schema | None:
-    """The schema of a field, or None if there is none."""
-    properties, others = schema.get("properties", {}), schema.get("additionalProperties")
-    if name in properties:
-        found: Schema = properties[name]
-        return found
-    return (others if isinstance(others, dict) else {}) if others not in (None, False) else None
+def containers(value: Any, schema: Schema, field: str = "") -> Iterator[tuple[Any, Schema, str]]:
+    """The objects and lists in a value that have a schema, each with it and with its path. Outer ones come first."""
+    if isinstance(value, list):
+        yield value, schema, field
+        for number, each in enumerate(value):
+            yield from containers(each, schema.get("items", {}), f"{field}[{number}]")
+    elif isinstance(value, dict):
+        yield value, schema, field
+        for name, each in value.items():
+            if isinstance(each, dict | list) and (inner := of_field(schema, name)):
+                is_named = name in schema.get("properties", ())
+                yield from containers(each, inner, f"{field}.{name}".removeprefix(".") if is_named else f"{field}[{name}]")

@@ -10,12 +10,10 @@ from collections.abc import Iterator
 from copy import deepcopy
 
 from kubeproof.impl.apiserver.custom import conformity, patterns
-from kubeproof.impl.apiserver.custom.structural import Schema, prune
+from kubeproof.impl.apiserver.custom.structural import EMBEDDED, KEYS, LIST_TYPE, MAP_TYPE, MIXED, OPEN, Schema, prune
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
 
 ROOT, ITEMS, FIELDS = "at the root", "for specified array items", "for specified object fields"
-MIXED, OPEN, EMBEDDED = (f"x-kubernetes-{name}" for name in ("int-or-string", "preserve-unknown-fields", "embedded-resource"))
-LIST_TYPE, MAP_TYPE, KEYS = (f"x-kubernetes-{name}" for name in ("list-type", "map-type", "list-map-keys"))
 ONLY_OUTSIDE = {
     **dict.fromkeys(("type", "title", "description", KEYS, "x-kubernetes-validations"), "empty"),
     **dict.fromkeys(("nullable", MIXED, OPEN, EMBEDDED), "false"),
@@ -121,7 +119,7 @@ def wrong_defaults(schema: Schema, field: str) -> Iterator[Cause]:
     """A default is itself a value of its schema."""
     if schema.get("default") is not None:
         value = deepcopy(schema["default"])
-        if unknown := [*prune(value, schema, is_resource=bool(schema.get(EMBEDDED)))]:
+        if unknown := prune(value, schema, is_resource=False):
             yield invalid_value(f"{field}.default", schema["default"], f"must not have unknown fields: {', '.join(unknown)}")
         yield from conformity.problems(schema["default"], schema, f"{field}.default")
     for name, each in schema.get("properties", {}).items():

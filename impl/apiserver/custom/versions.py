@@ -1,0 +1,53 @@
+"""The versions of a custom kind, and objects on their way between them (apiextensions-apiserver, customresource_handler.go)."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+from typing import Any
+
+from kubeproof.impl.apiserver.custom import structural
+from kubeproof.impl.apiserver.custom.structural import Schema
+from kubeproof.impl.apiserver.strategy import Object
+
+EXPONENT_FROM = 1e21
+"""Go writes smaller whole numbers without a point and without an exponent."""
+
+
+class Versions:
+    """Every version has its own fields and defaults. Objects are stored in one of them."""
+
+    def __init__(self, definition: Object) -> None:
+        group, versions = definition["spec"]["group"], definition["spec"]["versions"]
+        self._schemas: dict[str, Schema] = {f"{group}/{each['name']}": each["schema"]["openAPIV3Schema"] for each in versions}
+        self.storage: str = next(f"{group}/{each['name']}" for each in versions if each["storage"])
+        """The apiVersion in which objects are written."""
+
+    def read(self, stored: Object, api_version: str) -> Object:
+        """A stored object in a version. It gets today's defaults of the version in which it was stored, and no others."""
+        value: Object = _copied(stored)
+        if schema := self._schemas.get(value["apiVersion"]):
+            structural.prune(value, schema)
+            structural.default(value, schema)
+        return self.converted(value, api_version)
+
+    def written(self, value: Object) -> Object:
+        """The object as it is stored: without the fields that the storage version lacks."""
+        return self.converted(_copied(value), self.storage)
+
+    def converted(self, value: Object, api_version: str) -> Object:
+        """The object in another version. The given one may be changed."""
+        if value["apiVersion"] != api_version:
+            value["apiVersion"] = api_version
+            structural.prune(value, self._schemas[api_version])
+        return value
+
+
+def _copied(value: Any) -> Any:
+    """A copy of a JSON value as Go writes it and clients read it: 3.0 is 3."""
+    if isinstance(value, dict):
+        return {name: _copied(each) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_copied(each) for each in value]
+    if isinstance(value, float) and value.is_integer() and abs(value) < EXPONENT_FROM:
+        return int(Decimal(repr(value)))
+    return value
