@@ -14,6 +14,7 @@ from collections.abc import Callable, Generator, Hashable, Iterable
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.reports import Report
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import Key, View, key_of
 
@@ -50,6 +51,8 @@ class Failed(Exception):
 Work = Generator[Request, Response, None]
 """A part of a step, or a whole one after which there is nothing to remember and nothing to wait for."""
 Step = Generator[Request, Response, Next | None]
+Reporting = Generator[Request | Report, Any, Next | None]
+"""A step that also yields reports, which become Events."""
 Keys = Callable[[View, Change], Iterable[Hashable]]
 """The keys on whose steps a change may have an effect. The view has the change already."""
 
@@ -91,7 +94,7 @@ class Controller(NamedTuple):
 
     name: str
     watches: tuple[Watched, ...]
-    reconcile: Callable[[View, Any, Any, float], Step | Work]
+    reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting]
     """Is given the view, the memory of the key (None at first), the key and the time."""
     starts: tuple[Hashable, ...] = ()
     """Keys whose step runs at the start, such as that of a periodic pass, which goes on by `after_s`."""

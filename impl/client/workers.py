@@ -13,6 +13,7 @@ from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Change, Controller, Failed, Keys, Next
 from kubeproof.impl.client.informer import News
 from kubeproof.impl.client.process import Requests, named
+from kubeproof.impl.client.reports import Recorder, Report
 from kubeproof.impl.client.requests import Object, Resource, collection_of
 from kubeproof.impl.client.times import relative
 from kubeproof.impl.client.view import Key, View, ViewState, key_of
@@ -169,6 +170,8 @@ class _Worker:
         self.controller, self.queue, self._workers = controller, WorkQueue(workers.patience.retry_s), workers
         self._memory: dict[Hashable, Hashable] = {}
         self._written: dict[Hashable, list[Written]] = {}
+        self._recorder = Recorder(controller.name)
+        """It is no part of the exported state: no step depends on it."""
         for key in controller.starts:
             self.queue.add(key)
 
@@ -201,8 +204,11 @@ class _Worker:
         try:
             while True:
                 request = work.send(response)
-                response = yield named(request, user_agent)
-                self._note(key, request, response, now)
+                if isinstance(request, Report):
+                    yield from self._recorder.record(request, now, user_agent)
+                else:
+                    response = yield named(request, user_agent)
+                    self._note(key, request, response, now)
         except StopIteration as end:
             self._end(key, end.value or Next(), now)
         except Failed:
