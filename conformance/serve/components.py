@@ -33,7 +33,8 @@ def control_plane(
     with which pods verify the API server.
     """
     found = machines(nodes)
-    masters = master(cloud_of(found), random.choice, configuration, options=CONTROLLER_OPTIONS._replace(root_ca=root_ca))
+    options = CONTROLLER_OPTIONS._replace(root_ca=root_ca)
+    masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True)
     return (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))
 
 

@@ -10,6 +10,7 @@ from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.client.workers import PATIENCE, Patience
 from kubeproof.impl.cloud import USER_AGENT, Cloud, Options, cloud_controllers
+from kubeproof.impl.cloud.provisioner import provisioner
 from kubeproof.impl.cloud.resources import Instance, Resources
 from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
@@ -55,10 +56,17 @@ def master(
     bugs: Bugs = AS_RELEASED,
     options: ControllerOptions = DEFAULT_OPTIONS,
     patience: Patience = PATIENCE,
+    *,
+    is_complete: bool = False,
 ) -> tuple[Master, ...]:
-    """The components of a master. `choose` takes one of several nodes that are equally good for a pod."""
+    """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
+
+    A complete master also has what simulated and explored clusters leave out: a provisioner, further controllers, and Events.
+    """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
     of_cluster = controllers(options, bugs.controllers)
+    if is_complete:
+        in_cloud += provisioner(cloud)
     return (
         Master("kube-controller-manager", partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
         Master(USER_AGENT, partial(ControllerManager, in_cloud, user_agent=USER_AGENT, bugs=bugs.client, patience=patience)),
