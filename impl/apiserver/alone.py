@@ -13,6 +13,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.requests import Request as StoreRequest
 from kubeproof.impl.store.requests import Response as StoreResponse
@@ -36,13 +37,13 @@ class Alone:
         self.restart()
         self.run(bootstrap(self.api, self.context()))
 
-    def context(self) -> Context:
+    def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
         """The context of a request that comes now."""
-        return Context(self._now(), self._random, libraries=self._libraries)
+        return Context(self._now(), self._random, libraries=self._libraries, webhooks=webhooks)
 
-    def handle(self, request: Request) -> Response:
+    def handle(self, request: Request, webhooks: Webhooks = Webhooks.SKIPPED) -> Response:
         """Answer a request. The body of the answer to a watch is a Watch, whose events come with later requests."""
-        return self.run(self.api.handle(request, self.context()))
+        return self.run(self.api.handle(request, self.context(webhooks)))
 
     def restart(self) -> None:
         """Start the API server anew: it forgets what it remembered for watches, and those that were open get nothing more."""

@@ -11,6 +11,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN, User
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 
 SERVER = "kube-apiserver"
 
@@ -37,6 +38,9 @@ class Context:
     """The key with which a new cluster signs tokens, in hexadecimal. If it is empty, it comes from `random`."""
     libraries: Libraries | None = None
     """RE2 and CEL. Simulated and explored clusters have none."""
+    webhooks: Webhooks = Webhooks.SKIPPED
+    options: Object | None = None
+    """The options that the client has given to a write, as webhooks and policies see them."""
 
 
 @dataclass(frozen=True, slots=True)

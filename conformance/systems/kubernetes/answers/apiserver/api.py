@@ -23,6 +23,7 @@ from kubeproof.impl.apiserver.list_options import list_options
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage import is_exact
 from kubeproof.impl.apiserver.watch import Event, Watch
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 
 JSON = "application/json"
 
@@ -122,7 +123,7 @@ class ApiChecker(ComparingChecker):
         if is_yaml(request.headers.get("content-type", JSON)):
             with suppress(NotYaml):  # the server rejects it
                 request = request._replace(body=as_json(data))
-        response = self._server.handle(request)
+        response = self._server.handle(request, Webhooks.UNREACHABLE)
         if response.code == 404 and exchange.code not in (404, 405) and not self._server.api.serves(request.path):
             raise CannotBeJudged(f"path: expected a resource that the reference serves, got {request.path}")
         if exchange.method == "HEAD":
