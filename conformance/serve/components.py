@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial
 from random import Random
 
@@ -13,6 +13,7 @@ from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
 from kubeproof.impl.node import Kubelet
+from kubeproof.impl.node.stand_in import Rule, StandIn
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 
 PERIOD_S = 1
@@ -26,13 +27,16 @@ def control_plane(
     configuration: Configuration = DEFAULT,
     without: Collection[str] = (),
     root_ca: str = CONTROLLER_OPTIONS.root_ca,
+    rules: Sequence[Rule] = (),
 ) -> tuple[Start, ...]:
     """The controllers, the scheduler, a kubelet for each node, and a cloud in which the nodes are instances.
 
     Components that run elsewhere are left out by their names, which are those of their leases. `root_ca` has the certificates
-    with which pods verify the API server.
+    with which pods verify the API server. `rules` say how the containers of some images behave.
     """
     found = machines(nodes)
+    for machine in found:
+        machine.behaviours = StandIn(rules).behaviour
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca)
     masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True)
     return (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))

@@ -62,6 +62,14 @@ def started(container: Container, now: float) -> Container:
     return container._replace(run=run, before=old, restarts=container.restarts + 1, delay_s=delay_s)
 
 
+def changed(container: Container, how: Behaviour, now: float) -> Container:
+    """The container after its settings have changed. They also apply to the present run."""
+    run = container.run
+    if run and container.is_running(now):
+        run = Run(run.started, max(now, run.started + how.ends_s), how.exit_code)
+    return container._replace(how=how, run=run)
+
+
 def stopped(container: Container, now: float, grace_s: float) -> Container:
     """The container after it was told to end. When the grace period is over, it is killed."""
     run = container.run

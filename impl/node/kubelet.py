@@ -52,7 +52,7 @@ def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, 
         known = machine.come(pod, now)
     if known:
         grace_s = pod["metadata"].get("deletionGracePeriodSeconds")
-        known = stop(known, now, grace_s) if is_deleted or has_ended else cared_for(pod, known, now)
+        known = stop(known, now, grace_s) if is_deleted or has_ended else cared_for(pod, known, now, machine.behaviours)
         machine.keep(known, now)
     if machine.is_cut_off:
         return Next(after_s=SYNC_S)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.node.containers import TERMINATED
+from kubeproof.impl.node.images import Behaviours, by_name
 from kubeproof.impl.node.pods import NodePod, new_pod
 from kubeproof.impl.scheduler.framework import PodInfo
 
@@ -37,6 +38,7 @@ class Machine:
         """Whether the controller manager chooses them (--allocate-node-cidrs)."""
         self.clock_s = 0.0
         """How much the clock of the machine is ahead."""
+        self.behaviours: Behaviours = by_name
 
     @property
     def address(self) -> str:
@@ -49,7 +51,7 @@ class Machine:
         prefix = self.pod_cidr.removesuffix("0/24")
         free = (f"{prefix}{number}" for number in range(2, 255))
         address = self.address if pod["spec"].get("hostNetwork") else next(each for each in free if each not in used)
-        return new_pod(pod, address, now, self.clock_s)
+        return new_pod(pod, address, now, self.clock_s, self.behaviours)
 
     def keep(self, pod: NodePod, now: float) -> None:
         """Note the new state of a pod. One that has ended needs no room."""

@@ -43,6 +43,8 @@ def _container_status(part: Part, known: NodePod, now: float) -> Object:
     container, run = part.container, part.container.run
     status = {"name": container.name, "image": container.image, "imageID": "", "ready": False, "started": False}
     status |= {"restartCount": container.restarts, "lastState": _terminated(container.before, known) if container.before else {}}
+    if run is None and container.how.waiting:
+        return status | {"state": {"waiting": dict(zip(("reason", "message"), container.how.waiting, strict=True))}}
     if run is None:
         reason = "ContainerCreating" if part.is_init or len(known.containers) == 1 else "PodInitializing"
         return status | {"state": {"waiting": {"reason": reason}}}

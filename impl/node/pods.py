@@ -10,8 +10,8 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.impl.client.requests import Object
-from kubeproof.impl.node.containers import Container, started, stopped
-from kubeproof.impl.node.images import INDEX, Behaviour, behaviour
+from kubeproof.impl.node.containers import Container, changed, started, stopped
+from kubeproof.impl.node.images import Behaviour, Behaviours, by_name
 from kubeproof.impl.node.probes import fails_at, ready_at, started_at
 
 GRACE_S = 30
@@ -42,13 +42,12 @@ class NodePod(NamedTuple):
 
 
 class Part(NamedTuple):
-    """A container with its specification. `policy` says whether it is started again, `how` how it behaves when it starts."""
+    """A container with its specification. `policy` says whether it is started again."""
 
     spec: Object
     container: Container
     is_init: bool
     policy: str
-    how: Behaviour
 
     @property
     def is_sidecar(self) -> bool:
@@ -80,19 +79,15 @@ class Part(NamedTuple):
                 yield at(self.spec, container.how, run)
 
 
-def new_pod(pod: Object, address: str, now: float, clock_s: float) -> NodePod:
+def new_pod(pod: Object, address: str, now: float, clock_s: float, behaviours: Behaviours = by_name) -> NodePod:
     """A pod that has come to its node."""
     metadata, spec = pod["metadata"], pod["spec"]
     containers = [
-        Container(each["name"], each["image"], _behaviour(pod, each))
+        Container(each["name"], each["image"], behaviours(pod, each))
         for each in (*(spec.get("initContainers") or ()), *spec["containers"])
     ]
     grace_s = spec.get("terminationGracePeriodSeconds", GRACE_S)
     return NodePod(metadata["namespace"], metadata["name"], metadata["uid"], now, address, tuple(containers), grace_s, clock_s)
-
-
-def _behaviour(pod: Object, container: Object) -> Behaviour:
-    return behaviour(container["image"], (pod["metadata"].get("annotations") or {}).get(INDEX, ""))
 
 
 def parts(pod: Object, known: NodePod) -> list[Part]:
@@ -102,12 +97,12 @@ def parts(pod: Object, known: NodePod) -> list[Part]:
     policies = [*(each.get("restartPolicy") or of_inits for each in inits), *(policy for _ in pod["spec"]["containers"])]
     specs = (*inits, *pod["spec"]["containers"])
     return [
-        Part(spec, container, number < len(inits), own, _behaviour(pod, spec))
+        Part(spec, container, number < len(inits), own)
         for number, (spec, container, own) in enumerate(zip(specs, known.containers, policies, strict=True))
     ]
 
 
-def cared_for(pod: Object, known: NodePod, now: float) -> NodePod:
+def cared_for(pod: Object, known: NodePod, now: float, behaviours: Behaviours = by_name) -> NodePod:
     """The pod after the kubelet has done what is due."""
     if known.is_stopping:
         return known
@@ -116,20 +111,23 @@ def cared_for(pod: Object, known: NodePod, now: float) -> NodePod:
         return stop(known, now)._replace(reason=reason, message=message)
     containers, may_start = [], True
     for part in parts(pod, known):
-        new = part._replace(container=_cared_for(part, known.grace_s, now)) if may_start else part
+        new = part._replace(container=_cared_for(part, behaviours(pod, part.spec), known.grace_s, now)) if may_start else part
         may_start = may_start and new.lets_others_start(now)
         containers.append(new.container)
     known = known._replace(containers=tuple(containers))
     return stop(known, now) if is_over(parts(pod, known), now) else known
 
 
-def _cared_for(part: Part, grace_s: float, now: float) -> Container:
+def _cared_for(part: Part, how: Behaviour, grace_s: float, now: float) -> Container:
     container, run = part.container, part.container.run
     if part.spec["image"] != container.image:
         if container.is_running(now):
             return stopped(container, now, grace_s)
-        new = container._replace(image=part.spec["image"], how=part.how)
-        return started(new, now) if part.how.starts else new._replace(run=None, before=run)
+        new = container._replace(image=part.spec["image"], how=how)
+        return started(new, now) if how.starts else new._replace(run=None, before=run)
+    if how != container.how:
+        container = changed(container, how, now)
+        part, run = part._replace(container=container), container.run
     if run is None:
         return started(container, now) if container.how.starts else container
     if run.ends == inf and fails_at(part.spec, container.how, run) <= now:

@@ -20,7 +20,7 @@ def started_at(spec: Object, how: Behaviour, run: Run) -> float:
 def ready_at(spec: Object, how: Behaviour, run: Run) -> float:
     """When the container becomes ready."""
     since = started_at(spec, how, run)
-    return _succeeds(spec.get("readinessProbe"), since, does=how.is_ready) if how.is_ready else inf
+    return max(_succeeds(spec.get("readinessProbe"), since, does=True), run.started + how.ready_s) if how.is_ready else inf
 
 
 def fails_at(spec: Object, how: Behaviour, run: Run) -> float:

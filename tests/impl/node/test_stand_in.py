@@ -1,0 +1,134 @@
+"""How the containers of real workloads appear to behave."""
+
+from __future__ import annotations
+
+import subprocess
+from math import inf
+from typing import Any
+
+import pytest
+
+from kubeproof.impl.node.scripts import outcome
+from kubeproof.impl.node.stand_in import Rule, StandIn
+from kubeproof.tests.impl.node.world import PODS, World
+
+JOB = {"labels": {"batch.kubernetes.io/job-name": "work"}}
+HOOK = {"annotations": {"helm.sh/hook": "test"}}
+INIT = {"initContainers": [{"name": "first", "image": "busybox"}]}
+NEVER = {"restartPolicy": "Never"}
+
+
+def world_with(metadata: Any, spec: Any, *rules: str, **container: Any) -> World:
+    world = World()
+    world.machines[0].behaviours = StandIn([*map(Rule.parse, rules)]).behaviour
+    spec = {"nodeName": "node-1", "containers": [{"name": "main", "image": "example.com/shop/web:1"} | container]} | spec
+    world.send("POST", PODS, {"metadata": {"name": "pod"} | metadata, "spec": spec})
+    return world
+
+
+def state(world: World, after_s: float = 5) -> str:
+    """The phase of the pod, and the state of its container."""
+    world.wait(after_s)
+    status = world.send("GET", f"{PODS}/pod")["status"]
+    container = status["containerStatuses"][0]
+    ((name, details),) = container["state"].items()
+    return f"{status['phase']} {'ready' if container['ready'] else details.get('exitCode', details.get('reason', name))}"
+
+
+def annotated(**values: str) -> Any:
+    return {"annotations": {f"kubeproof.io/{key.replace('__', '.').replace('_', '-')}": value for key, value in values.items()}}
+
+
+@pytest.mark.parametrize(
+    ("metadata", "spec", "container", "expected"),
+    [
+        ({}, {}, {}, "Running ready"),
+        ({}, NEVER, {}, "Running ready"),
+        ({}, INIT, {}, "Running ready"),
+        ({}, {"initContainers": [{"name": "first", "image": "envoy", "restartPolicy": "Always"}]}, {}, "Running ready"),
+        ({}, {"initContainers": [{"name": "first", "image": "fails"}]}, {}, "Pending PodInitializing"),
+        ({}, {}, {"command": ["true"]}, "Running ready"),
+        ({}, NEVER, {"args": ["echo", "hello"]}, "Succeeded 0"),
+        (JOB, NEVER | INIT, {}, "Succeeded 0"),
+        (HOOK, NEVER, {}, "Succeeded 0"),
+        (HOOK, {}, {}, "Running ready"),
+        (JOB, NEVER, {"image": "registry.k8s.io/pause:3.10"}, "Running ready"),
+        (JOB, NEVER, {"image": "unready"}, "Running running"),
+        (JOB, NEVER, {"image": "fails", "command": ["true"]}, "Failed 1"),
+        (JOB, NEVER, {"command": ["sleep", "60"]}, "Running ready"),
+        (JOB, NEVER, {"command": ["sh", "-c"], "args": ["sleep 2; exit 42"]}, "Failed 42"),
+        (JOB | annotated(behavior="runs"), NEVER, {}, "Running ready"),
+        (JOB | annotated(behavior="fails"), NEVER | INIT, {}, "Failed 1"),
+        (JOB | annotated(behavior="slow"), NEVER, {}, "Running running"),
+        (JOB | annotated(exit_code="7", run_seconds="2"), NEVER, {}, "Failed 7"),
+        (annotated(behavior="fails"), {}, {}, "Running CrashLoopBackOff"),
+        (annotated(behavior="unready"), INIT, {}, "Running running"),
+        (annotated(behavior="unpullable"), {}, {}, "Pending ImagePullBackOff"),
+        (annotated(behavior="pending"), {}, {}, "Pending ContainerCreating"),
+        (annotated(behavior="unready", behavior__main="runs"), {}, {}, "Running ready"),
+        (annotated(behavior__first="fails"), INIT, {}, "Pending PodInitializing"),
+        (annotated(behavior="fail"), {}, {}, "Pending CreateContainerConfigError"),
+        (annotated(exit_code="256"), {}, {}, "Pending CreateContainerConfigError"),
+    ],
+)
+def test_pods(metadata: Any, spec: Any, container: Any, expected: str) -> None:
+    assert state(world_with(metadata, spec, **container)) == expected
+
+
+def test_a_slow_container_becomes_ready_later() -> None:
+    world = world_with({}, {}, "web=slow")
+    assert [state(world, 29), state(world, 2)] == ["Running running", "Running ready"]
+
+
+def test_annotations_override_rules_also_while_the_container_runs() -> None:
+    world = world_with({}, NEVER, "*=fails", "web=unready", "web=behavior=runs", "web=unpullable")
+    states = [state(world)]
+    for behavior in ("runs", "fails"):
+        world.send("PATCH", f"{PODS}/pod", {"metadata": annotated(behavior=behavior)})
+        states.append(state(world))
+    assert states == ["Pending ImagePullBackOff", "Running ready", "Failed 1"]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "matches"),
+    [
+        *((each, True) for each in ("web", "web:1", "web:*", "shop/web", "*/shop/*", "localhost:5000/*", "*@sha256:a")),
+        *((each, False) for each in ("we", "web:2", "shop", "localhost", "hop/web")),
+    ],
+)
+def test_patterns(pattern: str, matches: bool) -> None:
+    assert Rule.parse(f"{pattern}=fails").matches("localhost:5000/shop/web:1@sha256:a") == matches
+
+
+@pytest.mark.parametrize("text", ["web", "=fails", "web=", "web=fail", "web=exit=1", "web=exit-code=-1", "web=run-seconds=nan"])
+def test_invalid_rules(text: str) -> None:
+    with pytest.raises(ValueError, match=r"expected .*, got "):
+        Rule.parse(text)
+
+
+@pytest.mark.parametrize("flags", ["-c", "-ec"])
+@pytest.mark.parametrize(
+    "script",
+    [
+        "",
+        "echo a  'b  c'; exit 3; echo d",
+        "false && echo a; echo b",
+        "false; echo a",
+        "true &&\n echo a\n\nfalse",
+        "echo 'a;b' && exit 258",
+        "false && true",
+    ],
+)
+def test_scripts_have_the_outcome_that_a_shell_gives_them(script: str, flags: str) -> None:
+    real = subprocess.run(["sh", flags, script], capture_output=True, text=True, check=False)
+    assert outcome(["/bin/sh", flags, script]) == (0, real.returncode, real.stdout)
+
+
+@pytest.mark.parametrize("script", ["echo $A", "false || true", "sleep 1 &", "make; exit 1", "echo 'a", "echo -n a", "echo a >b"])
+def test_other_scripts_are_not_predicted(script: str) -> None:
+    assert outcome(["sh", "-c", script]) is None
+
+
+def test_sleep_takes_its_time() -> None:
+    assert outcome(["sh", "-c", "sleep 1.5; sleep 2m"]) == (121.5, 0, "")
+    assert outcome(["sleep", "infinity"]) == (inf, 0, "")
