@@ -20,6 +20,7 @@ from kubeproof.conformance.run.extras import how_to_get
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
     from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
+    from kubeproof.impl.apiserver.access import Authorization
 
 NODES_MAX = 250
 """Each node has a number, which is a part of the addresses of its pods."""
@@ -29,7 +30,19 @@ COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-mana
 OF_ETCD = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
 MEANINGS = {
     "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "bugs", *OF_ETCD},
-    "--masters": {"masters", "nodes", "without", "chaos", "seed", "address", "port", "kubeconfig", "out", "bugs"},
+    "--masters": {
+        "masters",
+        "nodes",
+        "without",
+        "chaos",
+        "seed",
+        "address",
+        "port",
+        "kubeconfig",
+        "out",
+        "bugs",
+        "authorization",
+    },
 }
 """The parameters that have a meaning with these options."""
 NEED = {"bugs": "--masters or --etcd", "chaos": "--masters", "seed": "--masters", **dict.fromkeys(OF_ETCD, "--etcd")}
@@ -62,6 +75,13 @@ def _extra_needed() -> Iterator[None]:
 @click.option(
     "--without", multiple=True, type=click.Choice(COMPONENTS), help="Leave out a component, as one of yours runs. Repeatable."
 )
+@click.option(
+    "--authorization",
+    type=click.Choice(["AlwaysAllow", "RBAC"]),
+    default="AlwaysAllow",
+    show_default=True,
+    help="Whether roles and bindings decide what users and service accounts may do.",
+)
 @click.option("--kubeconfig", metavar="FILE", help="Where to write the kubeconfig. Default: a temporary file.")
 @click.option(
     "--address", default="127.0.0.1", show_default=True, metavar="IP", callback=_address, help="The address to listen on."
@@ -93,6 +113,7 @@ def serve(
     nodes: int,
     api_only: bool,
     without: tuple[str, ...],
+    authorization: Authorization,
     kubeconfig: str | None,
     address: str,
     port: int,
@@ -135,7 +156,7 @@ def serve(
         tls = read_tls(cert_file, key_file, trusted_ca_file, client_cert_auth=client_cert_auth)
         return _serve_etcd(plan, address, port, out, bugs, tls, allow_unauthenticated)
     if plan:
-        _serve_masters(plan, without, address, port, kubeconfig, out)
+        _serve_masters(plan, without, address, port, kubeconfig, out, authorization)
         return 0
     from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.schedule.configuration import configured
@@ -147,7 +168,7 @@ def serve(
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
 
     with configured(config, plugins, Limits()) as configuration:
-        options = server.Options(address, port, kubeconfig, data, out)
+        options = server.Options(address, port, kubeconfig, data, out, authorization=authorization)
         if not api_only:
             options = options._replace(components=partial(components.control_plane, nodes, Random(), configuration, without))
         server.serve(options, ready)
@@ -178,7 +199,13 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
 
 
 def _serve_masters(
-    plan: Plan, without: tuple[str, ...], address: str, port: int, kubeconfig: str | None, out: str | None
+    plan: Plan,
+    without: tuple[str, ...],
+    address: str,
+    port: int,
+    kubeconfig: str | None,
+    out: str | None,
+    authorization: Authorization,
 ) -> None:
     """Serve a cluster with several masters."""
     with _extra_needed():
@@ -188,7 +215,7 @@ def _serve_masters(
         command = f"kubectl --kubeconfig {printable(str(config))} --context {[*urls][-1]} get nodes"
         click.echo(f"{' '.join(urls.values())} are ready: {command}")
 
-    masters.serve(masters.Options(plan, without, address, port, kubeconfig, out), ready)
+    masters.serve(masters.Options(plan, without, address, port, kubeconfig, out, authorization), ready)
 
 
 def _serve_etcd(

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from hmac import compare_digest
 from typing import Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.impl.apiserver import impersonation
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event
@@ -49,7 +50,7 @@ class Application:
 
     async def __call__(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
         """Serve one request."""
-        headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in scope["headers"]}
+        headers = _headers(scope["headers"])
         for name in UNUSED_CREDENTIALS:
             headers.pop(name, None)
         url = f"{scope['raw_path'].decode('latin-1')}?{scope['query_string'].decode('latin-1')}".rstrip("?")
@@ -106,6 +107,19 @@ class Application:
             self._open.discard(changed)
             connection.cancel()
         await send({"type": "http.response.body"})
+
+
+def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
+    """The headers of a request. Those of impersonation may be repeated, and name users and groups in UTF-8."""
+    headers: dict[str, str] = {}
+    for key, value in lines:
+        name = key.decode("latin-1")
+        if name.startswith(impersonation.PREFIX):
+            earlier = headers[name] + impersonation.SEPARATOR if name in headers else ""
+            headers[name] = earlier + value.decode(errors="replace")
+        else:
+            headers[name] = value.decode("latin-1")
+    return headers
 
 
 async def _json_body(receive: Receive, content_type: str) -> bytes:

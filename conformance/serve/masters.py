@@ -23,6 +23,7 @@ from kubeproof.conformance.serve.pace import Pace, note_fault
 from kubeproof.conformance.serve.run_file import open_run, rejected
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
+from kubeproof.impl.apiserver.access import Authorization, digest
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.tokens import is_signed
 from kubeproof.impl.apiserver.watch import Event
@@ -41,6 +42,7 @@ class Options(NamedTuple):
     port: int = 0
     kubeconfig: str | None = None
     out: str | None = None
+    authorization: Authorization = "AlwaysAllow"
 
 
 class OpenWatch:
@@ -123,10 +125,12 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         begin_s = round(time.time() - ELECTED_MS / 1000, 3)
         file = stack.enter_context(open_run(options.out))
         token_key = token_hex(32)  # one from the seed would be that of every other server with this seed
-        cluster = LiveCluster(options.plan, Live(begin_s, options.without, token_key), file, note_fault)
+        token = token_urlsafe(32)
+        live = Live(begin_s, options.without, token_key, options.authorization, digest(token))
+        cluster = LiveCluster(options.plan, live, file, note_fault)
         cluster.world.run(ELECTED_MS)
         urls = {f"cp-{number}": url_of(listener) for number, listener in enumerate(listeners, 1)}
-        identity, token = certificate(options.address, datetime.now(UTC)), token_urlsafe(32)
+        identity = certificate(options.address, datetime.now(UTC))
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, urls, identity.certificate, token)
         pace = Pace(cluster.world)

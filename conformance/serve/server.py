@@ -25,6 +25,7 @@ from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.store import Server
@@ -47,6 +48,7 @@ class Options(NamedTuple):
     data: str | None = None
     out: str | None = None
     components: Callable[[str], Iterable[Start]] = lambda _: ()
+    authorization: Authorization = "AlwaysAllow"
 
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
@@ -61,12 +63,15 @@ def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
         store = journal.store if journal else Server.alone()
         clock, seed = Clock(_now), randbits(SEED_BITS)
         output = stack.enter_context(open_run(options.out))
-        recording = Recording(output, run_events.Options(seed=seed, time=clock.time, revision=store.store.revision))
-        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES)
+        token = token_urlsafe(32)
+        access = Access(options.authorization, digest(token))
+        start = run_events.Options(seed=seed, time=clock.time, revision=store.store.revision, **access._asdict())
+        recording = Recording(output, start)
+        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access)
         save = journal.sync if journal else _nothing
         save()
         handler = Handler(alone, clock, save, recording)
-        url, token = url_of(listener), token_urlsafe(32)
+        url = url_of(listener)
         identity = certificate(options.address, datetime.now(UTC))
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)

@@ -7,6 +7,7 @@ from random import Random
 from typing import TypeVar
 
 from kubeproof.impl.apiserver import storage
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.apiserver.context import Context
@@ -31,8 +32,10 @@ class Alone:
         store: Server | None = None,
         bugs: Bugs = AS_RELEASED,
         libraries: Libraries | None = None,
+        access: Access = OPEN,
     ) -> None:
         self._now, self._random, self._bugs, self._libraries = now, random, bugs, libraries
+        self._access = access
         self.store = store or Server.alone()
         self.restart()
         self.run(bootstrap(self.api, self.context()))
@@ -47,7 +50,7 @@ class Alone:
 
     def restart(self) -> None:
         """Start the API server anew: it forgets what it remembered for watches, and those that were open get nothing more."""
-        self.api = ApiServer(self.run(storage.WatchCaches.start(bugs=self._bugs)), bugs=self._bugs)
+        self.api = ApiServer(self.run(storage.WatchCaches.start(bugs=self._bugs)), bugs=self._bugs, access=self._access)
 
     def compact(self) -> None:
         """Forget all states of the store but the newest."""

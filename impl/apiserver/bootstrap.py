@@ -7,7 +7,9 @@ import json
 from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.priority_class import SYSTEM
+from kubeproof.impl.apiserver.registry.role import ROLES
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
@@ -40,4 +42,21 @@ def bootstrap(server: ApiServer, context: Context) -> Operation[None]:
     """Prepare the store."""
     for path, value in OBJECTS:
         yield from server.handle(Request("POST", path, body=json.dumps(value).encode()), context)
+    if server.access.authorization == "RBAC":
+        yield from _restore_roles(server, context)
     yield from repair(context)
+
+
+def _restore_roles(server: ApiServer, context: Context) -> Operation[None]:
+    """Create the built-in roles and bindings, and add what they have lost (component-helpers, auth/rbac/reconciliation)."""
+    from kubeproof.impl.apiserver.authorization import built_in
+
+    kinds = {kind.name: kind for kind in ROLES}
+    for value in built_in.objects():
+        kind, name, namespace = kinds[value["kind"]], value["metadata"]["name"], value["metadata"].get("namespace", "")
+        path = f"/apis/{kind.api_version}{namespace and f'/namespaces/{namespace}'}/{kind.plural}"
+        present = server.caches.get(Target(kind, namespace, name).key)
+        if present is None:
+            yield from server.handle(Request("POST", path, body=json.dumps(value).encode()), context)
+        elif (restored := built_in.restored(present, value)) != present:
+            yield from server.handle(Request("PUT", f"{path}/{name}", body=json.dumps(restored).encode()), context)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from random import Random
 
+from kubeproof.impl.apiserver.authorization.authorizer import ALWAYS_ALLOW, Authorizer
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.paths import Target
@@ -29,6 +30,9 @@ class Context:
     """Treatment of unknown fields: Ignore, Warn or Strict."""
     warnings: list[str] = field(default_factory=list)
     user: User = ADMIN
+    """The user of the request, after impersonation."""
+    authorizer: Authorizer = ALWAYS_ALLOW
+    admin_token_sha256: str = ""
     accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = field(default_factory=dict)
     """The tokens, with the audiences in question, that the server has accepted lately: until when, for whom, and for what."""
     bugs: Bugs = NO_BUGS

@@ -119,7 +119,7 @@ class TooEarly(ApiError):
         self.version = int(version)
 
 
-_EMPTY_DETAILS = (("details", 404), ("details", 405), ("details", 422))
+_EMPTY_DETAILS = (("details", 403), ("details", 404), ("details", 405), ("details", 422))
 """Errors about an address or a patch have details even where these name nothing."""
 
 

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from kubeproof.impl.apiserver import metadata, reads, representation
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.actions import action_of
 from kubeproof.impl.apiserver.admission import AllPlugins
 from kubeproof.impl.apiserver.authentication import authenticated
+from kubeproof.impl.apiserver.authorization.authorizer import ALWAYS_ALLOW
+from kubeproof.impl.apiserver.authorization.rbac import Rbac
+from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.bodies import named, object_of
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.context import Context
@@ -15,6 +20,7 @@ from kubeproof.impl.apiserver.custom.served import ServedKinds
 from kubeproof.impl.apiserver.delete_options import delete_options
 from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError, TooEarly, no_such_address
+from kubeproof.impl.apiserver.impersonation import acting_user
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches import patch
 from kubeproof.impl.apiserver.paths import Directory, Target
@@ -24,18 +30,22 @@ from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.apiserver.users import User
+from kubeproof.impl.apiserver.users import ADMIN, User
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.write_options import read_options
 from kubeproof.impl.apiserver.writes import create, not_found, update, update_or_create
+
+CONNECTIONS = "pods/attach", "pods/exec", "pods/portforward"
 
 
 class ApiServer:
     """Serves the objects of one store. Whoever runs it passes the events of the store to its `caches`, its only state."""
 
-    def __init__(self, caches: WatchCaches, kinds: Iterable[Kind] = KINDS, bugs: Bugs = NO_BUGS) -> None:
+    def __init__(self, caches: WatchCaches, kinds: Iterable[Kind] = KINDS, bugs: Bugs = NO_BUGS, access: Access = OPEN) -> None:
         self.caches = caches
         self.admission = AllPlugins(caches)
+        self.access = access
+        self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
         self._bugs = bugs
         self._kinds = ServedKinds(kinds)
         self._accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = {}
@@ -53,7 +63,9 @@ class ApiServer:
         """Answer a request. The body of the answer to a watch is a Watch."""
         try:
             context.bugs, context.accepted_tokens = self._bugs, self._accepted_tokens
+            context.authorizer, context.admin_token_sha256 = self._authorizer, self.access.admin_token_sha256
             context = yield from authenticated(request, context)
+            context = _authorized(request, context)
             if found := self._kinds.at(self.caches).discovery.answer(request):
                 return found
             target = self.directory.target(request.path)
@@ -129,3 +141,16 @@ class ApiServer:
                 if error.code != 404:
                     raise
         return reads.shown(found, target, show)
+
+
+def _authorized(request: Request, context: Context) -> Context:
+    """The context with the user who acts. Raises ApiError if that user may not make the request."""
+    user = acting_user(request, context.user, context.authorizer)
+    if user is ADMIN:
+        return context
+    attributes = attributes_of(request, user)
+    context.authorizer.require(attributes)
+    if not attributes.group and attributes.full_resource in CONNECTIONS:
+        # WebSockets open with GET, which must not suffice to run commands (kubernetes, pkg/registry/core/pod/rest/authorize.go).
+        context.authorizer.require(attributes._replace(verb="create"))
+    return replace(context, user=user)

@@ -18,7 +18,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.metadata import later, new_uid
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
-from kubeproof.impl.apiserver.users import AUTHENTICATED, User
+from kubeproof.impl.apiserver.users import AUTHENTICATED, SERVICE_ACCOUNT, User, groups_of_accounts
 
 ISSUER = "https://kubernetes.default.svc"
 AUDIENCES = (ISSUER,)
@@ -48,7 +48,7 @@ def issue(account: Object, bound: Object, audiences: Collection[str], seconds: i
         "jti": new_uid(context.random),
         "kubernetes.io": {"namespace": metadata["namespace"], "serviceaccount": reference(account), **bound},
         "nbf": now,
-        "sub": f"system:serviceaccount:{metadata['namespace']}:{metadata['name']}",
+        "sub": f"{SERVICE_ACCOUNT}{metadata['namespace']}:{metadata['name']}",
     }
     content = f"{_encoded(HEADER)}.{_encoded(claims)}"
     return f"{content}.{_signature(content, (yield from _key(context)))}"
@@ -130,7 +130,7 @@ def _user(claims: Object) -> User:
     for name in ("pod", "node"):
         if name in private:
             extra |= {f"{name}-name": private[name]["name"], f"{name}-uid": private[name].get("uid", "")}
-    groups = ("system:serviceaccounts", f"system:serviceaccounts:{private['namespace']}", AUTHENTICATED)
+    groups = (*groups_of_accounts(private["namespace"]), AUTHENTICATED)
     shown = {EXTRA + name: (value,) for name, value in extra.items() if value}
     return User(claims["sub"], private["serviceaccount"]["uid"], groups, shown)
 

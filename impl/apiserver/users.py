@@ -25,6 +25,14 @@ class User(NamedTuple):
         return {name: each for name, each in info.items() if each}
 
 
-AUTHENTICATED = "system:authenticated"
-ADMIN = User("admin", "admin", ("system:masters", AUTHENTICATED))
+AUTHENTICATED, UNAUTHENTICATED, MASTERS = "system:authenticated", "system:unauthenticated", "system:masters"
+ANONYMOUS = "system:anonymous"
+SERVICE_ACCOUNT = "system:serviceaccount:"
+"""The names of service accounts have this prefix, then NAMESPACE:NAME."""
+ADMIN = User("admin", "admin", (MASTERS, AUTHENTICATED))
 """The user of requests that bring no credentials: whoever runs the server has checked them."""
+
+
+def groups_of_accounts(namespace: str) -> tuple[str, ...]:
+    """The groups of the service accounts of a namespace."""
+    return "system:serviceaccounts", f"system:serviceaccounts:{namespace}"

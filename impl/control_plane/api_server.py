@@ -9,6 +9,7 @@ from itertools import count
 from random import Random
 from typing import Any, Protocol
 
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.context import Context
@@ -95,6 +96,7 @@ class ApiServerProcess(Process):
         history: int = HISTORY_LIMIT,
         token_key: str = "",
         libraries: Libraries | None = None,
+        access: Access = OPEN,
     ) -> None:
         """It remembers `history` changes of each kind."""
         super().__init__(name, machine, connections)
@@ -102,6 +104,7 @@ class ApiServerProcess(Process):
         self.api: ApiServer | None = None
         """None while it reads the store."""
         self._stores, self._observer, self._token_key, self._libraries = stores, observer, token_key, libraries
+        self._access = access
         self._random = Random(machine.world.stream(name).below(2**53))
         self.behind_s = 0.0
         """How late it sees the changes of the store."""
@@ -140,7 +143,7 @@ class ApiServerProcess(Process):
             self.after(RETRY_S, self._load)
             return
         self._version = caches.version
-        self.api = ApiServer(caches, bugs=self.bugs)
+        self.api = ApiServer(caches, bugs=self.bugs, access=self._access)
         self._follow()
         self._do(bootstrap(self.api, self._context()), lambda _: self._register_now())
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.storage.watch_cache import HISTORY_LIMIT
 from kubeproof.impl.client.candidate import DEFAULT as ELECTION
@@ -104,6 +105,7 @@ class Options(NamedTuple):
     """The key that signs tokens of service accounts, in hexadecimal. If it is empty, it comes from the seed."""
     libraries: Libraries | None = None
     """RE2 and CEL, for clusters that real clients use."""
+    access: Access = OPEN
 
 
 class Cluster:
@@ -174,6 +176,7 @@ class Cluster:
             self.options.flags.history,
             token_key=self.options.token_key,
             libraries=self.options.libraries,
+            access=self.options.access,
         )
 
     def _components(self, number: int) -> list[Elected]:

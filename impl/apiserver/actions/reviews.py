@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from kubeproof.impl.apiserver import tokens
+from kubeproof.impl.apiserver.access import digest
+from kubeproof.impl.apiserver.authorization.attributes import Attributes
 from kubeproof.impl.apiserver.bodies import object_of
 from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, invalid_value, method_not_allowed
@@ -13,8 +15,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.reviews import AUTHORIZATION
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
-
-ALL = ["*"]
+from kubeproof.impl.apiserver.users import ADMIN, User
 
 
 def review(_admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
@@ -33,8 +34,12 @@ def _review_token(value: Object, context: Context) -> Operation[None]:
     token = value["spec"].get("token")
     if not token:
         raise bad_request("token is required for TokenReview in authentication")
+    wanted = value["spec"].get("audiences") or tokens.AUDIENCES
     try:
-        user, audiences = yield from tokens.user_of(token, value["spec"].get("audiences") or tokens.AUDIENCES, context)
+        if digest(token) == context.admin_token_sha256 and tokens.ISSUER in wanted:
+            user, audiences = ADMIN, [*tokens.AUDIENCES]
+        else:
+            user, audiences = yield from tokens.user_of(token, wanted, context)
         value["status"] = {"authenticated": True, "user": user.shown(), "audiences": audiences}
     except tokens.InvalidToken as error:
         value["status"] = {"error": str(error)}
@@ -47,16 +52,29 @@ def _review_self(value: Object, context: Context) -> Operation[None]:
     yield
 
 
-# ---- authorization: every user may do everything
+# ---- authorization
 
 
-def _review_access(value: Object, context: Context) -> Operation[None]:  # noqa: ARG001
+def _review_access(value: Object, context: Context) -> Operation[None]:
     if causes := [*_problems(value)]:
         message = f'.{AUTHORIZATION} "" is invalid: {causes[0].field}: {causes[0].message}'
         raise ApiError(422, "Invalid", message, group=AUTHORIZATION, causes=causes)
-    value["status"] = {"allowed": True}
+    spec = value["spec"]
+    is_about_sender = value["kind"] == "SelfSubjectAccessReview"
+    user = (
+        context.user if is_about_sender else User(spec.get("user") or "", spec.get("uid") or "", tuple(spec.get("groups") or ()))
+    )
+    decision = context.authorizer.decide(_attributes(spec, user))
+    value["status"] = {"allowed": decision.is_allowed, "reason": decision.reason}
     return
     yield
+
+
+def _attributes(spec: Object, user: User) -> Attributes:
+    if (url := spec.get("nonResourceAttributes")) is not None:
+        return Attributes(user, url.get("verb") or "", path=url.get("path") or "")
+    fields = "verb", "group", "resource", "subresource", "namespace", "name"
+    return Attributes(user, **{name: spec["resourceAttributes"].get(name) or "" for name in fields})
 
 
 def _problems(value: Object) -> Iterator[Cause]:
@@ -92,14 +110,16 @@ def _selector_problems(selector: Object | None, field: str) -> Iterator[Cause]:
         yield Cause(f"{field}.requirements", "FieldValueRequired", "requirements or rawSelector is required")
 
 
-def _review_rules(value: Object, context: Context) -> Operation[None]:  # noqa: ARG001
+def _review_rules(value: Object, context: Context) -> Operation[None]:
     if not value["spec"].get("namespace"):
         raise bad_request("no namespace on request")
+    rules, error = context.authorizer.grants(context.user, value["spec"]["namespace"])
     value |= {"metadata": {}, "spec": {}}
     value["status"] = {
-        "resourceRules": [{"verbs": ALL, "apiGroups": ALL, "resources": ALL}],
-        "nonResourceRules": [{"verbs": ALL, "nonResourceURLs": ALL}],
+        "resourceRules": [dict(rule) for rule in rules if rule.get("resources")],
+        "nonResourceRules": [dict(rule) for rule in rules if rule.get("nonResourceURLs")],
         "incomplete": False,
+        "evaluationError": error,
     }
     return
     yield

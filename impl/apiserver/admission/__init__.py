@@ -24,6 +24,7 @@ from kubeproof.impl.apiserver.admission.service_account import ServiceAccount
 from kubeproof.impl.apiserver.admission.service_addresses import ServiceAddresses
 from kubeproof.impl.apiserver.admission.storage_object_in_use_protection import StorageObjectInUseProtection
 from kubeproof.impl.apiserver.admission.taint_nodes_by_condition import TaintNodesByCondition
+from kubeproof.impl.apiserver.authorization.writes import CreateOnUpdate, Escalation
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.custom.lifecycle import DefinitionLifecycle
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
@@ -42,6 +43,7 @@ class AllPlugins(Admission):
 
     def __init__(self, caches: WatchCaches) -> None:
         self._plugins: tuple[Admission, ...] = (
+            CreateOnUpdate(),
             NamespaceLifecycle(caches),
             LimitRanger(caches),
             ServiceAccount(caches),
@@ -59,6 +61,7 @@ class AllPlugins(Admission):
             ServiceAddresses(),
             ResourceQuota(caches),
             DefinitionLifecycle(),
+            Escalation(caches),
         )
         self._concerned: dict[str, _Steps] = {}
 

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sh
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
+from kubeproof.impl.apiserver.access import OPEN, Access, Authorization
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.bugs import switched_on
 from kubeproof.impl.control_plane.cluster import Cluster, Options
@@ -36,6 +37,9 @@ class Live(Struct, frozen=True):
     """Components that run elsewhere, by the names of their leases."""
     token_key: str = ""
     """The key that signs tokens of service accounts. If it is empty, it comes from the seed."""
+    authorization: Authorization | UnsetType = UNSET
+    admin_token_sha256: str | UnsetType = UNSET
+    """Runs of earlier releases have neither of the two."""
 
 
 def unseen(_name: str, _where: str, _seconds: int) -> None:
@@ -70,7 +74,8 @@ class LiveCluster:
         options = Options(
             plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
         )
-        self._cluster = Cluster(self.world, options, self._recording)
+        access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
+        self._cluster = Cluster(self.world, options._replace(access=access), self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
 

@@ -12,12 +12,14 @@ from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference, VersionBetween
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver.access import Access, Authorization
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options
 from kubeproof.impl.apiserver.messages import Request
@@ -26,6 +28,12 @@ from kubeproof.impl.apiserver.watch import Event, Watch
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 
 JSON = "application/json"
+
+
+class ApiHeader(Header):
+    """The first line also says how the recorded server has authorized requests."""
+
+    authorization: Authorization = "AlwaysAllow"
 
 
 class Exchange(Struct):
@@ -78,10 +86,10 @@ class OpenWatch(NamedTuple):
 class ApiChecker(ComparingChecker):
     """Judges the answers in order. `events` counts those that are accepted."""
 
-    def __init__(self) -> None:
+    def __init__(self, authorization: Authorization = "AlwaysAllow") -> None:
         super().__init__(SAME_ANSWERS, "the recording has no response")
         self._clock = Clock()
-        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES)
+        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(authorization))
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._comparison = Comparison()

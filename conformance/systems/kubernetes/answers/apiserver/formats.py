@@ -52,10 +52,11 @@ def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[
 
 
 def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
-    from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
-    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
 
-    return LineReader(path, blocks, Exchange, Header), ApiChecker()
+    reader = LineReader(path, blocks, Exchange, ApiHeader)
+    return reader, ApiChecker(reader.header.authorization)
 
 
 def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:

@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers imp
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver import messages, storage
+from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.watch import Event as Change
 from kubeproof.impl.apiserver.watch import Watch
@@ -49,7 +50,8 @@ class RunChecker(ComparingChecker):
     def __init__(self, options: Options) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
-        self._server = Alone(lambda: self._time, Random(options.seed), libraries=LIBRARIES)
+        access = Access(options.authorization, options.admin_token_sha256)
+        self._server = Alone(lambda: self._time, Random(options.seed), libraries=LIBRARIES, access=access)
         self._names: dict[int, str] = {}
         """The requests, for people."""
         self._responses: dict[int, messages.Response] = {}

@@ -6,6 +6,8 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Struct
 
+from kubeproof.impl.apiserver.access import Authorization
+
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
 
@@ -19,6 +21,8 @@ class Options(Struct, kw_only=True):
     seed: Natural
     time: str
     revision: Natural = 1
+    authorization: Authorization = "AlwaysAllow"
+    admin_token_sha256: str = ""
 
 
 class _Event(_Strict, kw_only=True, tag_field="action"):

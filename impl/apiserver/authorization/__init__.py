@@ -1,0 +1,1 @@
+"""Authorization: whether a user may make a request (docs/authorization.md)."""

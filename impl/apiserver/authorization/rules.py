@@ -1,0 +1,46 @@
+"""The meaning of a role's rules (kubernetes, pkg/apis/rbac/v1/evaluation_helpers.go; component-helpers, auth/rbac/validation)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import product
+
+from kubeproof.impl.apiserver.authorization.attributes import Attributes
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.users import User
+
+
+def allows(rule: Object, wanted: Attributes) -> bool:
+    """Whether a rule allows a request. A * in the request is matched only by a * in the rule."""
+    if not _has(rule, "verbs", wanted.verb):
+        return False
+    if wanted.path is not None:
+        urls = rule.get("nonResourceURLs") or ()
+        return any(url == wanted.path or (url.endswith("*") and wanted.path.startswith(url.rstrip("*"))) for url in urls)
+    names = rule.get("resourceNames")
+    of_any_resource = bool(wanted.subresource) and _has(rule, "resources", f"*/{wanted.subresource}")
+    return (
+        _has(rule, "apiGroups", wanted.group)
+        and (_has(rule, "resources", wanted.full_resource) or of_any_resource)
+        and (not names or wanted.name in names)
+    )
+
+
+def permissions(rule: Object, user: User) -> Iterator[Attributes]:
+    """Each single thing that a rule allows."""
+    verbs, names = rule.get("verbs") or (), rule.get("resourceNames") or ("",)
+    for group, full_resource, verb, name in product(rule.get("apiGroups") or (), rule.get("resources") or (), verbs, names):
+        resource, _, subresource = full_resource.partition("/")
+        yield Attributes(user, verb, group, resource if subresource else full_resource, subresource, name=name)
+    for url, verb in product(rule.get("nonResourceURLs") or (), verbs):
+        yield Attributes(user, verb, path=url)
+
+
+def covers(rule: Object, permission: Attributes) -> bool:
+    """Whether a rule includes a permission. One without a name is for all names, which no list of names includes."""
+    return allows(rule, permission) and bool(permission.name or not rule.get("resourceNames"))
+
+
+def _has(rule: Object, field: str, value: str) -> bool:
+    values = rule.get(field) or ()
+    return "*" in values or value in values
