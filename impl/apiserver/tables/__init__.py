@@ -52,7 +52,7 @@ def table(
     strategy = kind.strategy
     layout = custom.layout(strategy.printer_columns) if strategy.is_custom else LAYOUTS.get((kind.group, kind.name), OTHERS)
     rows = []
-    for item in items:
+    for item in map(strategy.served, items) if strategy.is_custom else items:
         cells = {"cells": [column.cell(item, now) for column in layout]}
         conditions = {"conditions": [pods.CONDITIONS[phase]]} if (phase := _ended(kind, item)) else {}
         rows.append(cells | conditions | {"object": _included(item, include)})
