@@ -9,7 +9,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
-from kubeproof.impl.apiserver.names import annotation_problems, finalizer_problems, label_problems
+from kubeproof.impl.apiserver.names import annotation_problems, finalizer_problems, is_qualified, label_problems, not_qualified
 from kubeproof.impl.apiserver.strategy import Object, Strategy
 
 GENERATED = "bcdfghjklmnpqrstvwxz2456789"
@@ -94,7 +94,10 @@ def validated(value: Object, old: Object | None, strategy: Strategy) -> Iterator
     yield from annotation_problems(metadata.get("annotations") or {}, "metadata.annotations")
     yield from _owners(metadata.get("ownerReferences") or [])
     finalizers = metadata.get("finalizers") or []
-    yield from finalizer_problems(finalizers, "metadata.finalizers", "{field}[{number}]")
+    if strategy.needs_finalizer_domains:
+        yield from finalizer_problems(finalizers, "metadata.finalizers", "{field}[{number}]")
+    else:
+        yield from (not_qualified("metadata.finalizers", each) for each in finalizers if not is_qualified(each))
     if {"orphan", "foregroundDeletion"} <= set(finalizers):
         yield invalid_value("metadata.finalizers", finalizers, "orphan and foregroundDeletion cannot be both set")
     if old is not None:

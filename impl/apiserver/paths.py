@@ -37,9 +37,11 @@ class Directory:
         self.kinds = tuple(self._by_address.values())
 
     def is_of_group(self, path: str) -> bool:
-        """Whether a path belongs to a group that is served, though it may name nothing."""
+        """Whether a path belongs to a built-in group, or lies below a custom object, though it may name nothing."""
         root, group, *_ = (*path.strip("/").split("/"), "")
-        return root == "api" or (root == "apis" and group in {kind.group for kind in self.kinds} - {""})
+        built_in = {kind.group for kind in self.kinds if kind.group and not kind.strategy.is_custom}
+        outer = self.target(path.rpartition("/")[0])
+        return root == "api" or (root == "apis" and group in built_in) or bool(outer and outer.name)
 
     def target(self, path: str) -> Target | None:
         """The target of a path such as /apis/apps/v1/namespaces/default/deployments/web/scale; None if it names nothing."""

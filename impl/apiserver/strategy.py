@@ -54,6 +54,8 @@ class Strategy:
     """Whether a CustomResourceDefinition has added the kind."""
     printer_columns: tuple[Object, ...] = ()
     """The columns that the definition gives to the kind."""
+    selectable_paths: tuple[str, ...] = ()
+    """The selectableFields that the definition gives to the kind."""
     schema: Object | None = None
     """The OpenAPI schema that a CustomResourceDefinition gives to its kind."""
     returns_deleted: ClassVar[bool] = False
@@ -68,6 +70,8 @@ class Strategy:
     """Whether a DELETE of the collection is allowed."""
     finalizers_on_deletion: ClassVar[tuple[str, ...]] = ()
     """Finalizers that a deletion adds, because the server itself has to clean up."""
+    needs_finalizer_domains: ClassVar[bool] = True
+    """Whether a finalizer without a domain, other than the standard ones, is refused."""
     default_propagation: ClassVar[str | None] = "Background"
     """Default of propagationPolicy in deletions; None where the kind never has dependents."""
 

@@ -7,10 +7,10 @@ from typing import Any
 
 from kubeproof.impl.apiserver import label_selectors, representation
 from kubeproof.impl.apiserver.actions.subresources import body_of
-from kubeproof.impl.apiserver.bodies import content_type, named, parsed, patched_object
+from kubeproof.impl.apiserver.bodies import content_type, named, patched_object
 from kubeproof.impl.apiserver.checks import at_least
 from kubeproof.impl.apiserver.context import Admission, Context
-from kubeproof.impl.apiserver.errors import ApiError, internal_error, method_not_allowed
+from kubeproof.impl.apiserver.errors import ApiError, bad_request, internal_error, method_not_allowed
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.managed_fields.field_sets import FieldSet
 from kubeproof.impl.apiserver.managed_fields.scaling import entries_of_scale, entries_of_workload
@@ -21,23 +21,39 @@ from kubeproof.impl.apiserver.patches.server_side_apply import applied
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.schema import load, text_of
 from kubeproof.impl.apiserver.storage import Operation
-from kubeproof.impl.apiserver.strategy import Kind, Object, ScaledFields
+from kubeproof.impl.apiserver.strategy import Kind, Object, ScaledFields, Strategy
+from kubeproof.impl.apiserver.tables.custom import AGE
 from kubeproof.impl.apiserver.write_options import APPLY_PATCH
 from kubeproof.impl.apiserver.writes import read, update
 
+
+class _OfCustomKind(Strategy):
+    """The scale of a custom object has a table of its own."""
+
+    is_custom = True
+    printer_columns = (
+        {"name": "Desired", "type": "integer", "jsonPath": ".spec.replicas"},
+        {"name": "Available", "type": "integer", "jsonPath": ".status.replicas"},
+        AGE,
+    )
+
+
 SCALE = Kind("autoscaling", "v1", "Scale", "scales")
+OF_CUSTOM = SCALE._replace(strategy=_OfCustomKind())
+UNSET = -(2**31)
+"""The number of replicas that a patch finds in the scale of a custom object without one."""
 SHOWN = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
 """The metadata of a workload that its scale has, too."""
 
 
 def scale(admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Object]]:
     """Answer a request to /scale."""
-    fields = target.kind.strategy.scaled_fields
+    strategy, fields = target.kind.strategy, target.kind.strategy.scaled_fields
     if request.method == "GET":
-        wanted = representation.wanted(request, SCALE, context.now)
-        workload = yield from read(target)
+        wanted = representation.wanted(request, OF_CUSTOM if strategy.is_custom else SCALE, context.now)
+        workload = strategy.served((yield from read(target)))
         shown = scale_of(workload, fields)
-        if target.kind.strategy.is_custom and _at(workload, fields.wanted) is None:
+        if strategy.is_custom and _at(workload, fields.wanted) is None:
             raise internal_error(f'the spec replicas field ".{fields.wanted}" does not exist')
         return 200, representation.shown(shown, wanted)
     given = named(body_of(request, target, SCALE, context), target) if request.method == "PUT" else None
@@ -45,14 +61,18 @@ def scale(admission: Admission, target: Target, request: Request, context: Conte
         raise method_not_allowed()
 
     def scaled(stored: Object) -> Object:
-        old = target.kind.strategy.loaded(stored)
+        old = strategy.loaded(stored)
         metadata, owned = old["metadata"], _owned(fields.wanted)
         shown = scale_of(old, fields)
+        if strategy.is_custom and _at(old, fields.wanted) is None:
+            shown["spec"] = {"replicas": UNSET}
         entries = entries_of_scale(metadata.get("managedFields", ()), owned, SCALE.api_version)
         shown["metadata"] |= {"managedFields": entries} if entries else {}
         new = _with_owners(deepcopy(given), shown, context) if given else named(_patched(request, target, shown, context), target)
         replicas, version = new["spec"].get("replicas", 0), new["metadata"].get("resourceVersion")
-        if replicas < 0:
+        if replicas == UNSET:
+            raise bad_request(f'the spec replicas field ".{fields.wanted}" cannot be empty')
+        if replicas < 0 and not strategy.is_custom:
             raise _invalid(target, replicas)
         entries = entries_of_workload(
             metadata.get("managedFields", ()), new["metadata"].get("managedFields", ()), owned, old["apiVersion"]
@@ -60,7 +80,7 @@ def scale(admission: Admission, target: Target, request: Request, context: Conte
         metadata = metadata | {"resourceVersion": version or metadata["resourceVersion"], "managedFields": entries}
         return _with(old, fields.wanted.split("."), replicas) | {"metadata": metadata}
 
-    return 200, scale_of((yield from update(target, scaled, admission, context, verb="apply")), fields)
+    return 200, scale_of(strategy.served((yield from update(target, scaled, admission, context, verb="apply"))), fields)
 
 
 def _patched(request: Request, target: Target, shown: Object, context: Context) -> Object:
@@ -68,7 +88,7 @@ def _patched(request: Request, target: Target, shown: Object, context: Context) 
     if content_type(request) != APPLY_PATCH:
         return _with_owners(patched_by(request, shown, SCALE, context), shown, context)
     force = is_true(request.query, "force")
-    value = applied(target._replace(kind=SCALE), load(shown), parsed(request.body), context, force=force)
+    value = applied(target._replace(kind=SCALE), load(shown), request.body, context, force=force)
     return patched_object(value, SCALE, context, lambda: text_of(request.body))
 
 

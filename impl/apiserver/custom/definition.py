@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
 from kubeproof.impl.apiserver import checks
-from kubeproof.impl.apiserver.custom import schemas
+from kubeproof.impl.apiserver.custom import schemas, selectable
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
+from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import LABEL_1035, SUBDOMAIN
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
 """The finalizer that keeps a deleted definition until its objects are gone."""
-COLUMNS = "additionalPrinterColumns"
+COLUMNS, SELECTABLE = "additionalPrinterColumns", "selectableFields"
+WARNING_MAX = 256
 COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")
 FORMATS = ("int32", "int64", "float", "double", "byte", "date", "date-time", "password")
 SCALE_PATHS = {
@@ -40,6 +41,7 @@ class DefinitionStrategy(Strategy):
     keeps_generation = True
     updates_without_version = False
     subresources = ("status",)
+    needs_finalizer_domains = False
     marks_before_deletion = True
     finalizers_on_deletion = (CLEANUP,)
 
@@ -58,7 +60,9 @@ class DefinitionStrategy(Strategy):
             value["status"] = dict(old["status"])
             _note_stored_version(value)
 
-    def validate(self, value: Object, old: Object | None, subresource: str) -> Iterator[Cause]:
+    def validate_with(
+        self, value: Object, old: Object | None, subresource: str, libraries: Libraries | None, warnings: list[str]
+    ) -> Iterator[Cause]:
         spec = value["spec"]
         if subresource == "status":
             yield from _stored_versions(value)
@@ -66,6 +70,7 @@ class DefinitionStrategy(Strategy):
         if value["metadata"]["name"] != f"{spec['names']['plural']}.{spec['group']}":
             yield invalid_value("metadata.name", value["metadata"]["name"], 'must be spec.names.plural+"."+spec.group')
         yield from _validated_spec(spec)
+        yield from _validated_versions(spec["versions"], libraries, warnings)
         yield from _stored_versions(value)
         yield from _approval(value, old)
         if old is not None:
@@ -134,7 +139,6 @@ def _validated_spec(spec: Object) -> Iterator[Cause]:
         yield invalid_value("spec.versions", names, "must contain unique version names")
     if sum(each["storage"] for each in versions) != 1:
         yield invalid_value("spec.versions", names, "must have exactly one version marked as storage version")
-    yield from _validated_versions(versions)
     yield from checks.choice("spec.conversion.strategy", spec["conversion"]["strategy"], ("None", "Webhook"))
     if spec.get("preserveUnknownFields"):
         message = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
@@ -152,39 +156,50 @@ def _validated_names(names: Object) -> Iterator[Cause]:
         yield invalid_value("spec.names.listKind", names["kind"], "kind and listKind may not be the same")
 
 
-def _validated_versions(versions: list[Object]) -> Iterator[Cause]:
-    """Parts that are the same in all versions are reported once, as if the definition itself had them."""
+def _validated_versions(versions: list[Object], libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
     for number, version in enumerate(versions):
-        yield from checks.formed(f"spec.versions[{number}].name", version["name"], LABEL_1035)
-        if version.get("schema", {}).get("openAPIV3Schema") is None:
-            yield required(f"spec.versions[{number}].schema.openAPIV3Schema")
-    for name, shared in (("schema", "validation"), ("subresources", "subresources"), (COLUMNS, COLUMNS)):
-        parts = [version.get(name) for version in versions]
-        have_status = ["status" in version.get("subresources", {}) for version in versions]
-        if parts and all(part == parts[0] for part in parts):
-            yield from _validated_part(name, parts[0], f"spec.{shared}", has_status=any(have_status))
-            continue
-        for number, (part, has_status) in enumerate(zip(parts, have_status, strict=True)):
-            yield from _validated_part(name, part, f"spec.versions[{number}].{name}", has_status=has_status)
-
-
-def _validated_part(name: str, part: Any, path: str, *, has_status: bool) -> Iterator[Cause]:
-    """The schema, the subresources or the printer columns of a version."""
-    if name == COLUMNS:
-        for number, column in enumerate(part or ()):
+        yield from _validated_version(version, f"spec.versions[{number}]")
+    for sharing, path in _places(versions, "schema", "validation"):
+        if (schema := _schema(sharing[0])) is not None:
+            yield from schemas.problems(schema, f"{path}.openAPIV3Schema", libraries, warnings)
+            if any("status" in each.get("subresources", {}) for each in sharing) and schema.keys() - WITH_STATUS:
+                message = f"only {sorted(WITH_STATUS)} fields are allowed at the root if the status subresource is enabled"
+                yield invalid_value(f"{path}.openAPIV3Schema", schema, message)
+    for (version, *_), path in _places(versions, "subresources"):
+        scale = version.get("subresources", {}).get("scale")
+        for field, begins in SCALE_PATHS.items() if scale else ():
+            if field != "labelSelectorPath" or scale.get(field):
+                yield from _validated_path(scale[field], begins, f"{path}.scale.{field}")
+    for (version, *_), path in _places(versions, COLUMNS):
+        for number, column in enumerate(version.get(COLUMNS, ())):
             yield from _validated_column(column, f"{path}[{number}]")
-    elif name == "subresources":
-        for field, begins in SCALE_PATHS.items() if part and "scale" in part else ():
-            if field != "labelSelectorPath" or part["scale"].get(field):
-                yield from _validated_path(part["scale"][field], begins, f"{path}.scale.{field}")
-    elif part and "openAPIV3Schema" in part:
-        schema = part["openAPIV3Schema"]
-        yield from schemas.problems(schema, f"{path}.openAPIV3Schema")
-        if has_status and schema.keys() - WITH_STATUS:
-            message = (
-                f"only {sorted(WITH_STATUS)} fields are allowed at the root of the schema if the status subresource is enabled"
-            )
-            yield invalid_value(f"{path}.openAPIV3Schema", schema, message)
+    for sharing, path in _places(versions, SELECTABLE):
+        for version in sharing:
+            yield from selectable.problems(version.get(SELECTABLE, []), _schema(version) or {}, path)
+
+
+def _places(versions: list[Object], part: str, shared: str = "") -> list[tuple[list[Object], str]]:
+    """The versions that have a part, and its path. One that is the same in all is reported once, as if the spec had it."""
+    if versions and all(each.get(part) == versions[0].get(part) for each in versions):
+        return [(versions, f"spec.{shared or part}")]
+    return [([each], f"spec.versions[{number}].{part}") for number, each in enumerate(versions)]
+
+
+def _schema(version: Object) -> Object | None:
+    found: Object | None = version.get("schema", {}).get("openAPIV3Schema")
+    return found
+
+
+def _validated_version(version: Object, path: str) -> Iterator[Cause]:
+    yield from checks.formed(f"{path}.name", version["name"], LABEL_1035)
+    if _schema(version) is None:
+        yield required(f"{path}.schema.openAPIV3Schema")
+    if (warning := version.get("deprecationWarning")) is None:
+        return
+    if not version.get("deprecated"):
+        yield invalid_value(f"{path}.deprecationWarning", warning, "can only be set for deprecated versions")
+    elif not 0 < len(warning.encode()) <= WARNING_MAX or not warning.isprintable():
+        yield invalid_value(f"{path}.deprecationWarning", warning, f"must have 1 to {WARNING_MAX} printable characters")
 
 
 def _validated_column(column: Object, path: str) -> Iterator[Cause]:

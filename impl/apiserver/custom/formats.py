@@ -1,7 +1,4 @@
-"""Formats of texts in schemas (apiextensions-apiserver, pkg/apiserver/validation/formats.go; kube-openapi, validation/strfmt).
-
-Numbers of books, cards and people are not checked.
-"""
+"""Formats of texts in schemas (apiextensions-apiserver, pkg/apiserver/validation/formats.go; kube-openapi, validation/strfmt)."""
 
 from __future__ import annotations
 
@@ -10,17 +7,25 @@ from collections.abc import Callable, Mapping
 from datetime import date
 from ipaddress import ip_address, ip_interface
 
+from kubeproof.impl.apiserver.custom.structural import MIXED, Schema
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN
 
 UUID = "(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?%s[0-9a-f]{3}-?%s[0-9a-f]{3}-?[0-9a-f]{12}"
 UNIT = "[nuµm]?s|[mhdw]|hr|wk|(?:nano|micro|milli|sec|min|hour|day|week)[a-zµ]*"
+COLOUR = r"\s*(?:1?[1-9]?\d|10\d|2[0-4]\d|25[0-5])\s*"
+CARD = re.compile(r"4\d{12}(\d{3})?|5[1-5]\d{14}|6(011|5\d\d)\d{12}|3[47]\d{13}|3(0[0-5]|[68]\d)\d{11}|(2131|1800|35\d{3})\d{11}")
+OF_NUMBERS = {"integer": ("int32", "int64"), "number": ("float", "double")}
 PATTERNS = {
+    "bsonobjectid": "[0-9a-fA-F]{24}",
     "byte": "(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{4})",
     "duration": rf"[-+]?0|.*\d\s*(?i:{UNIT})(?![A-Za-zµ]).*",
     "email": r"(?:[^<>@]*<)?[^\s<>@]+@[^\s<>@]+>?",
     "hexcolor": "#?(?:[0-9a-fA-F]{3}|[0-9a-fA-F]{6})",
     "hostname": r"(?:[^\W_](?:[-\w]{0,61}[^\W_])?\.)*[^\W_](?:[-\w]{0,61}[^\W_])?",
     "mac": "(?i)(?:[0-9a-f]{2}([:-]))(?:[0-9a-f]{2}\\1){4,18}[0-9a-f]{2}|(?:[0-9a-f]{4}\\.){2,9}[0-9a-f]{4}",
+    "password": "(?s).*",
+    "rgbcolor": rf"rgb\({COLOUR},{COLOUR},{COLOUR}\)",
+    "ssn": r"\d{3}[- ]\d\d[- ]\d{4}",
     "uri": r"(?:/|\*$|[A-Za-z][-+.A-Za-z0-9]*:)[^\s\x00-\x1f]*",
     "uuid": UUID % ("[0-9a-f]", "[0-9a-f]"),
     "uuid3": UUID % ("3", "[0-9a-f]"),
@@ -44,28 +49,62 @@ def _is_date_time(text: str) -> bool:
 
 def _is_address(text: str, separator: str) -> bool:
     try:
-        return separator in text and bool(ip_address(text))
+        return separator in text and "%" not in text and bool(ip_address(text))
     except ValueError:
         return False
 
 
 def _is_range(text: str) -> bool:
     try:
-        return "/" in text and bool(ip_interface(text))
+        return bool(re.fullmatch(r"[^%]+/\d+", text) and ip_interface(_without_zeros(text)))
     except ValueError:
         return False
+
+
+def _without_zeros(address: str) -> str:
+    """Kubernetes still accepts leading zeros in IPv4 addresses."""
+    return re.sub(r"(?<![^.:])0+(?=\d+(?:\.|/|$))", "", address) if "." in address else address
+
+
+def _is_isbn10(text: str) -> bool:
+    found = re.fullmatch("[0-9]{9}[0-9X]", re.sub(r"[\s-]", "", text))
+    return bool(found and sum(place * "0123456789X".index(each) for place, each in enumerate(found[0], 1)) % 11 == 0)
+
+
+def _is_isbn13(text: str) -> bool:
+    found = re.fullmatch("[0-9]{13}", re.sub(r"[\s-]", "", text))
+    return bool(found and sum(int(each) * (1, 3)[place % 2] for place, each in enumerate(found[0])) % 10 == 0)
+
+
+def _is_card(text: str) -> bool:
+    """Whether the digits are those of a credit card, with Luhn's check digit."""
+    digits = re.sub("[^0-9]", "", text)
+    weighted = (int(each) * (1, 2)[place % 2] for place, each in enumerate(reversed(digits)))
+    return bool(CARD.fullmatch(digits)) and sum(each // 10 + each % 10 for each in weighted) % 10 == 0
 
 
 CHECKS: Mapping[str, Callable[[str], object]] = {
     **{name: re.compile(pattern).fullmatch for name, pattern in PATTERNS.items()},
     "cidr": _is_range,
+    "creditcard": _is_card,
     "date": _is_date,
     "datetime": _is_date_time,
-    "ipv4": lambda text: _is_address(text, "."),
+    "ipv4": lambda text: _is_address(_without_zeros(text), "."),
     "ipv6": lambda text: _is_address(text, ":"),
+    "isbn": lambda text: _is_isbn10(text) or _is_isbn13(text),
+    "isbn10": _is_isbn10,
+    "isbn13": _is_isbn13,
     "k8sshortname": lambda text: not LABEL.problem(text),
     "k8slongname": lambda text: not SUBDOMAIN.problem(text),
 }
+
+
+def checked_format(schema: Schema) -> str:
+    """The format of a schema if the server knows it for that type, else ""."""
+    name: str = schema.get("format", "")
+    kind = "" if schema.get(MIXED) else schema.get("type", "")
+    is_known = name.replace("-", "") in CHECKS if kind in ("", "string") else name in OF_NUMBERS.get(kind, ())
+    return name if is_known else ""
 
 
 def has_format(text: str, name: str) -> bool:

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kubeproof.impl.apiserver.custom import conformity, structural
+from kubeproof.impl.apiserver.custom import embedded, list_types, selectable, structural
+from kubeproof.impl.apiserver.custom.conformity import Conformity
+from kubeproof.impl.apiserver.custom.correlation import Correlation
 from kubeproof.impl.apiserver.custom.definition import condition
 from kubeproof.impl.apiserver.custom.structural import Schema
 from kubeproof.impl.apiserver.custom.versions import Versions
-from kubeproof.impl.apiserver.errors import Cause, invalid_value
-from kubeproof.impl.apiserver.json_paths import found_at
+from kubeproof.impl.apiserver.errors import Cause, invalid_value, quoted
+from kubeproof.impl.apiserver.libraries import Libraries
+from kubeproof.impl.apiserver.names import STANDARD_FINALIZERS
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, ScaledFields, Strategy
 
@@ -21,6 +24,7 @@ class CustomStrategy(Strategy):
     keeps_generation = True
     updates_without_version = False
     kept_by_status = METADATA
+    needs_finalizer_domains = False
     is_custom = True
 
     def __init__(self, definition: Object, version: Object) -> None:
@@ -39,11 +43,11 @@ class CustomStrategy(Strategy):
         self.schema: Schema = version["schema"]["openAPIV3Schema"]
         self._api_version = f"{spec['group']}/{version['name']}"
         self._versions = Versions(definition)
-        self._selectable = [each["jsonPath"] for each in version.get("selectableFields", ())]
+        self.selectable_paths = tuple(each["jsonPath"] for each in version.get("selectableFields", ()))
 
     def prune(self, value: Object) -> list[str]:
         is_other = value["kind"] != self.names["kind"]  # which validation rejects
-        return [] if is_other else structural.prune(value, self.schema)
+        return [] if is_other else structural.prune(value, self.schema) + embedded.prune_metadata(value, self.schema)
 
     def default(self, value: Object) -> None:
         structural.default(value, self.schema)
@@ -70,40 +74,62 @@ class CustomStrategy(Strategy):
     def is_new_generation(self, value: Object, old: Object, subresource: str) -> bool:
         return subresource != "status" and value | {"metadata": {}} != old | {"metadata": {}}
 
-    def validate(self, value: Object, old: Object | None, subresource: str) -> Iterator[Cause]:
-        """Accept old problems, as long as nobody changes the fields."""
+    def validate_with(
+        self, value: Object, old: Object | None, subresource: str, libraries: Libraries | None, warnings: list[str]
+    ) -> list[Cause]:
         if value["kind"] != self.names["kind"]:
-            yield invalid_value("kind", value["kind"], f"must be {self.names['kind']}")
-            return
-        before = {*conformity.problems(old, self.schema)} if old is not None else set()
-        yield from (each for each in conformity.problems(value, self.schema) if each not in before)
+            return [invalid_value("kind", value["kind"], f"must be {self.names['kind']}")]
+        causes = [*self._schema_problems(value, old, subresource, libraries, warnings)]
+        if not causes:
+            warnings += _finalizer_warnings(value, old)
+        return causes
+
+    def _schema_problems(
+        self, value: Object, old: Object | None, subresource: str, libraries: Libraries | None, warnings: list[str]
+    ) -> Iterator[Cause]:
+        """Invalid values may stay while they are unchanged. Duplicates are not looked for in an object that had some."""
+        before = None if old is None else Correlation(value, old, self.schema)
+        if subresource != "status":
+            yield from Conformity(libraries, warnings).problems(value, self.schema, before)
+            yield from embedded.problems(value, self.schema)
+        elif "status" in value and (schema := structural.of_field(self.schema, "status")):
+            yield from Conformity(libraries, warnings, "status").problems(
+                value["status"], schema, before and before.field("status")
+            )
         if "scale" in self.actions:
             yield from _wrong_scale(value, self.scaled_fields, with_spec=subresource != "status")
+        duplicates = [*list_types.duplicates(value, self.schema)]
+        if duplicates and not any(list_types.duplicates(old, self.schema)):
+            yield from duplicates
 
     def fields(self, value: Object) -> Mapping[str, str]:
-        selectable = {path.removeprefix("."): found_at(value, path) for path in self._selectable}
-        return {**super().fields(value), **{name: _shown(found[0]) if found else "" for name, found in selectable.items()}}
+        shown = self.served(value) if value and self.selectable_paths else value
+        return {**super().fields(value), **{path[1:]: selectable.text_at(shown, path) for path in self.selectable_paths}}
+
+
+def _finalizer_warnings(value: Object, old: Object | None) -> Iterator[str]:
+    known = {*STANDARD_FINALIZERS, *(old["metadata"].get("finalizers", ()) if old else ())}
+    for name in sorted({*value["metadata"].get("finalizers", ())} - known):
+        if "/" not in name:
+            wanted = f"a domain-qualified finalizer name{' including a path (/)' if '.' in name else ''}"
+            yield f'metadata.finalizers: "{name}": prefer {wanted} to avoid accidental conflicts with other finalizer writers'
 
 
 def _wrong_scale(value: Object, fields: ScaledFields, *, with_spec: bool) -> Iterator[Cause]:
-    """Numbers of replicas that /scale cannot show."""
-    for path in (fields.wanted, fields.present) if with_spec else (fields.present,):
-        found: Any = value
+    """Numbers of replicas and selectors that /scale cannot show."""
+    for path, wanted in [(fields.wanted, int), (fields.present, int), (fields.selector, str)][not with_spec :]:
+        found: Any = value if path else None
         for name in path.split("."):
             if not isinstance(found, dict):
                 is_wrong = found is not None
                 break
             found = found.get(name)
         else:
-            is_wrong = found is not None and type(found) is not int
+            is_wrong = found is not None and type(found) is not wanted
         if is_wrong:
-            yield invalid_value(f".{path}", 0, f"accessor error: {_shown(found)} has the wrong type")
-        elif found and not 0 <= found < 2**31:
+            yield invalid_value(f".{path}", wanted(), f"accessor error: {quoted(found)} has the wrong type")
+        elif isinstance(found, int) and not 0 <= found < 2**31:
             yield invalid_value(f".{path}", found, "should be a non-negative integer of 32 bits")
-
-
-def _shown(value: Any) -> str:
-    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 class CustomKind(Kind):

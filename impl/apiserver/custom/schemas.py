@@ -8,19 +8,34 @@ from kubeproof.impl.apiserver.custom import structure
 from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, OPEN, Schema
 from kubeproof.impl.apiserver.custom.structure import COMBINATIONS
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required
+from kubeproof.impl.apiserver.libraries import Libraries, warn_of_skipped
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")
 LIST_TYPES, MAP_TYPES = ("atomic", "set", "map"), ("atomic", "granular")
 UNSUPPORTED = ("id", "$ref", "patternProperties", "dependencies", "additionalItems", "definitions")
 
 
-def problems(schema: Schema, field: str) -> Iterator[Cause]:
+def problems(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
     """All problems of the schema of a kind."""
     if schema.get("nullable"):
         yield forbidden_field(f"{field}.nullable", "nullable cannot be true at the root")
-    if not any(True for _ in _unsupported(schema, field)):
-        yield from [*structure.problems(schema, field)] or structure.wrong_defaults(schema, field)
-    yield from _problems(schema, field, is_root=True)
+    unsupported, causes = [*_unsupported(schema, field)], [*_problems(schema, field, is_root=True)]
+    if not unsupported:
+        unstructured = [*structure.problems(schema, field), *_wrong_patterns(schema, field, libraries, warnings)]
+        yield from unstructured or structure.wrong_defaults(schema, field, libraries, warnings)
+    yield from unsupported + causes
+
+
+def _wrong_patterns(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
+    if "pattern" in schema and libraries is None:
+        warn_of_skipped(warnings, "the patterns of the schema")
+    elif "pattern" in schema and libraries is not None:
+        try:
+            libraries.pattern(schema["pattern"])
+        except ValueError as error:
+            yield invalid_value(f"{field}.pattern", schema["pattern"], f"must be a valid regular expression, but isn't: {error}")
+    for place, each in _inner(schema, field):
+        yield from _wrong_patterns(each, place, libraries, warnings)
 
 
 def _unsupported(schema: Schema, field: str) -> Iterator[Cause]:
@@ -49,8 +64,6 @@ def _inner(schema: Schema, field: str) -> Iterator[tuple[str, Schema]]:
 def _problems(schema: Schema, field: str, *, is_root: bool = False, why_no_default: str = "") -> Iterator[Cause]:
     """Problems with a schema, and with all inside. `why_no_default` says where it is, if it may have no default."""
     kind = schema.get("type")
-    if is_root:
-        yield from _unsupported(schema, field)
     if kind and kind not in TYPES:
         yield not_supported(f"{field}.type", kind, TYPES)
     if schema.get("default") is not None and why_no_default:

@@ -5,13 +5,14 @@ apiextensions-apiserver, pkg/apiserver/schema: validation.go and complete.go; de
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from copy import deepcopy
 
-from kubeproof.impl.apiserver.custom import conformity, patterns
+from kubeproof.impl.apiserver.custom import embedded
+from kubeproof.impl.apiserver.custom.conformity import Conformity
 from kubeproof.impl.apiserver.custom.structural import EMBEDDED, KEYS, LIST_TYPE, MAP_TYPE, MIXED, OPEN, Schema, prune
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
+from kubeproof.impl.apiserver.libraries import Libraries
 
 ROOT, ITEMS, FIELDS = "at the root", "for specified array items", "for specified object fields"
 ONLY_OUTSIDE = {
@@ -29,7 +30,6 @@ def problems(schema: Schema, field: str, place: str = ROOT) -> Iterator[Cause]:
     """Problems with a schema, and with those of its fields."""
     yield from _type(schema, field, place)
     yield from _extensions(schema, field)
-    yield from _pattern(schema, field)
     yield from _combinations(schema, field, schema, field)
     properties = schema.get("properties", {})
     if place == ROOT or schema.get(EMBEDDED):
@@ -99,7 +99,6 @@ def _restriction(schema: Schema, field: str, outer: Schema | None, place: str) -
         yield forbidden_field(f"{field}.properties[metadata]", "must not be specified in a nested context")
     if outer is None:
         yield required(place, f"because it is defined in {field}")
-    yield from _pattern(schema, field)
     yield from _combinations(schema, field, outer, place)
     if isinstance(schema.get("items"), dict):
         yield from _restriction(schema["items"], f"{field}.items", outer and outer.get("items"), f"{place}.items")
@@ -108,21 +107,15 @@ def _restriction(schema: Schema, field: str, outer: Schema | None, place: str) -
         yield from _restriction(each, f"{field}.properties[{name}]", inner, f"{place}.properties[{name}]")
 
 
-def _pattern(schema: Schema, field: str) -> Iterator[Cause]:
-    try:
-        patterns.compiled(schema.get("pattern", ""))
-    except re.error as error:
-        yield invalid_value(f"{field}.pattern", schema["pattern"], f"must be a valid regular expression, but isn't: {error}")
-
-
-def wrong_defaults(schema: Schema, field: str) -> Iterator[Cause]:
+def wrong_defaults(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
     """A default is itself a value of its schema."""
-    if schema.get("default") is not None:
-        value = deepcopy(schema["default"])
-        if unknown := prune(value, schema, is_resource=False):
-            yield invalid_value(f"{field}.default", schema["default"], f"must not have unknown fields: {', '.join(unknown)}")
-        yield from conformity.problems(schema["default"], schema, f"{field}.default")
+    if (value := schema.get("default")) is not None:
+        place = f"{field}.default"
+        if unknown := prune(deepcopy(value), schema, is_resource=False):
+            yield invalid_value(place, value, f"must not have unknown fields: {', '.join(unknown)}")
+        yield from [*embedded.problems(value, schema, place)] or Conformity(libraries, warnings, place).problems(value, schema)
     for name, each in schema.get("properties", {}).items():
-        yield from wrong_defaults(each, f"{field}.properties[{name}]")
+        if name != "metadata" or not schema.get(EMBEDDED):  # its fields are those of all metadata, whatever the schema says
+            yield from wrong_defaults(each, f"{field}.properties[{name}]", libraries, warnings)
     if "items" in schema:
-        yield from wrong_defaults(schema["items"], f"{field}.items")
+        yield from wrong_defaults(schema["items"], f"{field}.items", libraries, warnings)

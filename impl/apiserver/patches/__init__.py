@@ -34,7 +34,7 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
 
     def with_configuration(old: Object | None) -> Object:
         live, force = strategy.served(load(old)) if old else None, is_true(request.query, "force")
-        value = applied(target, live, parsed(request.body), context, force=force)
+        value = applied(target, live, request.body, context, force=force)
         if not old and (uid := value["metadata"].get("uid")):
             raise conflict(target, f"uid mismatch: the provided object specified uid {uid}, and no existing object was found")
         return checked(patched_object(value, target.kind, context, lambda: go_json(value)))

@@ -11,8 +11,10 @@ from collections.abc import Mapping
 from copy import deepcopy
 from typing import Any
 
-from kubeproof.impl.apiserver.bodies import validate_fields
+from kubeproof.impl.apiserver.bodies import parsed, validate_fields
 from kubeproof.impl.apiserver.context import Context
+from kubeproof.impl.apiserver.custom import embedded
+from kubeproof.impl.apiserver.custom.declared import UNDECLARED, mismatches
 from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request
 from kubeproof.impl.apiserver.managed_fields.comparison import ambiguous_elements
 from kubeproof.impl.apiserver.managed_fields.field_sets import FieldSet, difference, paths
@@ -20,18 +22,17 @@ from kubeproof.impl.apiserver.managed_fields.managers import Manager
 from kubeproof.impl.apiserver.managed_fields.tracking import Conflicts, Tracker, tracker_of
 from kubeproof.impl.apiserver.names import ANNOTATIONS_MAX
 from kubeproof.impl.apiserver.patches.go_json import go_json
-from kubeproof.impl.apiserver.patches.merge import merged
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.schema import NotDecodable, decode, plain, strict_problems
+from kubeproof.impl.apiserver.schema import NotDecodable, decode, plain, repeated_keys, strict_problems, text_of, unknown_path
 from kubeproof.impl.apiserver.strategy import Object
 
 KUBECTL = "kubectl"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
-def applied(target: Target, live: Object | None, config: Any, context: Context, *, force: bool) -> Object:
-    """The live object, or a new one, with a configuration merged into it. Raises ApiError."""
-    tracker = tracker_of(target.kind, target.subresource)
+def applied(target: Target, live: Object | None, body: bytes, context: Context, *, force: bool) -> Object:
+    """The live object, or a new one, with the configuration of a request merged into it. Raises ApiError."""
+    tracker, config = tracker_of(target.kind, target.subresource), parsed(body)
     _check(config, tracker)
     repeated = strict_problems(config)
     live, config = live or deepcopy(tracker.empty), plain(config) if repeated else config
@@ -47,7 +48,7 @@ def applied(target: Target, live: Object | None, config: Any, context: Context, 
     if context.manager == KUBECTL and value["metadata"].get("annotations", {}).get(LAST_APPLIED):
         _note_last_applied(value["metadata"], config)
     try:
-        validate_fields(repeated, context)
+        validate_fields([*repeated_keys(text_of(body))] or repeated if repeated else (), context)
     except NotDecodable as error:
         raise bad_request(f"error strict decoding YAML: {error}") from None
     return value
@@ -61,16 +62,16 @@ def _check(config: Any, tracker: Tracker) -> None:
     if (version, name) != (kind.api_version, kind.name):
         raise bad_request(f"invalid object type: {version}, Kind={name}")
     try:
-        _, problems = decode(config, version, name)
+        value, problems = decode(config, version, name)
+        unknown = [*filter(None, map(unknown_path, problems))]
+        if schema := kind.strategy.schema:
+            unknown += embedded.prune_metadata(value, schema)
     except NotDecodable as error:
         raise _untyped(str(error)) from None
     if (config.get("metadata") or {}).get("managedFields") is not None:
         raise bad_request("metadata.managedFields must be nil")
-    problems = [*[each for each in problems if each.startswith("unknown")], *kind.strategy.prune(deepcopy(config))]
-    if kind.strategy.schema:
-        causes = kind.strategy.validate(merged({}, config), None, "")
-        problems += [f"{each.field}: {each.message}" for each in causes if each.reason == "FieldValueTypeInvalid"]
-    if wrong := [*problems, *ambiguous_elements(config, tracker.shape)]:
+    problems = [*(f".{path}: {UNDECLARED}" for path in unknown), *(mismatches(value, schema) if schema else ())]
+    if wrong := problems or [*ambiguous_elements(config, tracker.shape)]:
         raise _untyped(wrong[0])
 
 

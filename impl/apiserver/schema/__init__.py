@@ -5,7 +5,7 @@ from kubeproof.impl.apiserver.schema.errors import NotDecodable
 from kubeproof.impl.apiserver.schema.objects import decode, encode, load
 from kubeproof.impl.apiserver.schema.parsing import parse, plain, text_of
 from kubeproof.impl.apiserver.schema.protobuf import parse_protobuf
-from kubeproof.impl.apiserver.schema.strict import strict_problems
+from kubeproof.impl.apiserver.schema.strict import repeated_keys, strict_problems, unknown_path
 from kubeproof.impl.apiserver.schema.types import Field, Type, type_named, type_of
 
 __all__ = [
@@ -19,8 +19,10 @@ __all__ = [
     "parse",
     "parse_protobuf",
     "plain",
+    "repeated_keys",
     "strict_problems",
     "text_of",
     "type_named",
     "type_of",
+    "unknown_path",
 ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from itertools import islice
 from typing import Any
@@ -11,11 +12,34 @@ from kubeproof.impl.apiserver.schema.parsing import members
 from kubeproof.impl.apiserver.schema.types import Type
 
 MOST = 100
+UNKNOWN = "unknown field "
+KEY_OR_BRACE = re.compile(r'("(?:\\.|[^"\\])*+")([ \t]*:)?|[{}\n]')
 
 
 def strict_problems(value: Any, type_: Type | None = None) -> list[str]:
     """The fields of a JSON value that are there twice, and those that the type lacks, if there is one."""
     return [*islice(dict.fromkeys(_problems(value, type_, "")), MOST)]
+
+
+def unknown_path(problem: str) -> str:
+    """The field that a problem calls unknown; "" for other problems."""
+    return json.loads(problem.removeprefix(UNKNOWN)) if problem.startswith(UNKNOWN) else ""
+
+
+def repeated_keys(text: str) -> Iterator[str]:
+    """The duplicate fields in a JSON text, with their lines, as Go's YAML library reports them."""
+    line, objects = 1, list[set[str]]()
+    for found in KEY_OR_BRACE.finditer(text):
+        if found[0] == "\n":
+            line += 1
+        elif found[0] == "{":
+            objects.append(set())
+        elif found[0] == "}":
+            objects.pop()
+        elif found[2]:
+            if found[1] in objects[-1]:
+                yield f"line {line}: key {found[1]} already set in map"
+            objects[-1].add(found[1])
 
 
 def _problems(value: Any, type_: Type | None, path: str) -> Iterator[str]:
@@ -36,4 +60,4 @@ def _problems(value: Any, type_: Type | None, path: str) -> Iterator[str]:
             elif type_.is_open:
                 yield from _problems(each, None, place)
             elif type_.is_struct:
-                yield f"unknown field {json.dumps(place, ensure_ascii=False)}"
+                yield UNKNOWN + json.dumps(place, ensure_ascii=False)

@@ -6,6 +6,7 @@ import json
 from random import Random
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.apiserver.messages import Request
@@ -26,7 +27,7 @@ class Client:
 
     def __init__(self, bugs: Bugs = AS_RELEASED) -> None:
         self.minute, self.warnings = 0, list[str]()
-        self.server = Alone(lambda: f"2026-01-01T00:{self.minute:02}:00Z", Random(1), bugs=bugs)
+        self.server = Alone(lambda: f"2026-01-01T00:{self.minute:02}:00Z", Random(1), bugs=bugs, libraries=LIBRARIES)
 
     def wait(self) -> None:
         self.minute += 1

@@ -6,7 +6,9 @@ from typing import Any
 
 import pytest
 
-from kubeproof.impl.apiserver.custom import patterns, schemas
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver.custom import schemas
+from kubeproof.impl.apiserver.custom.conformity import Conformity
 
 TEXT = {"type": "string"}
 KEYED = {"type": "array", "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"]}
@@ -29,6 +31,7 @@ KEYED = {"type": "array", "x-kubernetes-list-type": "map", "x-kubernetes-list-ma
         ({"type": "object", "properties": {"b": TEXT}, "additionalProperties": TEXT}, "additionalProperties"),
         ({"type": "object", "$ref": "#/definitions/a"}, "$ref"),
         ({"type": "string", "pattern": "("}, "pattern"),
+        ({"type": "string", "pattern": "(?!a)"}, "pattern"),
         ({"type": "string", "default": 1}, "default"),
         ({"type": "object", "properties": {"b": TEXT}, "default": {"c": 1}}, "default"),
         ({"type": "string", "anyOf": [{"type": "string"}]}, "anyOf[0].type"),
@@ -44,7 +47,7 @@ KEYED = {"type": "array", "x-kubernetes-list-type": "map", "x-kubernetes-list-ma
     ],
 )
 def test_schemas_are_structural(schema: dict[str, Any], field: str | None) -> None:
-    found = schemas.problems({"type": "object", "properties": {"a": schema}}, "schema")
+    found = schemas.problems({"type": "object", "properties": {"a": schema}}, "schema", LIBRARIES, [])
     assert [each.field for each in found] == ([] if field is None else [f"schema.properties[a].{field}"])
 
 
@@ -63,13 +66,16 @@ def test_schemas_are_structural(schema: dict[str, Any], field: str | None) -> No
     ],
 )
 def test_every_object_has_metadata(schema: dict[str, Any], field: str | None) -> None:
-    assert [each.field for each in schemas.problems(schema, "schema")] == ([] if field is None else [field])
+    assert [each.field for each in schemas.problems(schema, "schema", LIBRARIES, [])] == ([] if field is None else [field])
 
 
 @pytest.mark.parametrize(
     ("pattern", "text", "matches"),
     [
         ("^a$", "a", True),
+        ("^(?i)a$", "A", True),
+        (r"^\p{L}\Q.\E$", "é.", True),
+        ("^(a+)+$", "a" * 100 + "b", False),
         ("^a$", "a\n", False),
         (r"a\z", "ba", True),
         (r"^[[:alpha:]$[]+$", "a$[", True),
@@ -80,4 +86,4 @@ def test_every_object_has_metadata(schema: dict[str, Any], field: str | None) ->
     ],
 )
 def test_patterns_are_those_of_go(pattern: str, text: str, matches: bool) -> None:
-    assert bool(patterns.compiled(pattern).search(text)) == matches
+    assert (not Conformity(LIBRARIES, []).problems(text, {"pattern": pattern})) == matches

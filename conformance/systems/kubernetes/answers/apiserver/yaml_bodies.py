@@ -1,7 +1,7 @@
 """Converts YAML bodies to JSON, the only format that the API server reads.
 
 Texts have the types that Go's YAML library gives them (go.yaml.in/yaml/v2, resolve.go): unlike PyYAML it reads 1e3 as a number
-and 12:30 as a text. Duplicate keys stay, for the server to report.
+and 12:30 as a text. Duplicate keys stay, and keys stay on their lines, for the server to report.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ class _Converter:
     def __init__(self, body: bytes) -> None:
         self._events: Iterator[Any] = yaml.parse(body, _LOADER)
         self._anchors: dict[str, str] = {}
-        self._aliased = 0
+        self._aliased = self._line = 0
 
     def documents(self) -> Iterator[str]:
         """Each document that is not empty."""
@@ -90,7 +90,7 @@ class _Converter:
         else:
             text = f"{{{','.join(self._pairs())}}}"
         if event.anchor:
-            self._anchors[event.anchor] = text
+            self._anchors[event.anchor] = text.replace("\n", "")
         return text
 
     def _alias(self, anchor: str) -> str:
@@ -116,11 +116,13 @@ class _Converter:
             key = self._value(event)
             if key[0] in "[{":
                 raise ValueError("expected a text as key")
+            breaks = "\n" * (event.start_mark.line - self._line) if event.start_mark and not is_merge else ""
+            self._line += len(breaks)
             value = self._value(next(self._events))
             if is_merge:
                 merged.append(value)
             else:
-                own.append((key if key[0] == '"' else f'"{key}"', value))
+                own.append((breaks + (key if key[0] == '"' else f'"{key}"'), value))
         return [f"{key}:{value}" for key, value in own] + _merged(
             merged, {json.loads(key) for key, _ in own} if merged else set()
         )
