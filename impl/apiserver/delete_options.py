@@ -28,6 +28,8 @@ class DeleteOptions(NamedTuple):
     dry_run: bool = False
     orphan_dependents: bool | None = None
     """The older option, from which `propagation` follows."""
+    given: Object | None = None
+    """The options as the client has sent them, which webhooks and policies see."""
 
     @classmethod
     def of(cls, given: Object) -> DeleteOptions:
@@ -47,7 +49,7 @@ class DeleteOptions(NamedTuple):
         if grace is not None and grace < 0:
             grace = 1
         wanted = given.get("preconditions") or {}
-        return cls(grace, policy, wanted.get("uid"), wanted.get("resourceVersion"), bool(given.get("dryRun")), orphans)
+        return cls(grace, policy, wanted.get("uid"), wanted.get("resourceVersion"), bool(given.get("dryRun")), orphans, given)
 
 
 def delete_options(request: Request) -> DeleteOptions:

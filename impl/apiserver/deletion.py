@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from kubeproof.impl.apiserver import metadata, storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
+from kubeproof.impl.apiserver.custom.conversion import in_version
 from kubeproof.impl.apiserver.delete_options import FINALIZERS, DeleteOptions
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.schema import encode
@@ -23,21 +24,23 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
 
     Returns also whether it is gone.
     """
-    context = replace(context, dry_run=context.dry_run or options.dry_run)
+    context = replace(context, dry_run=context.dry_run or options.dry_run, options=options.given)
     while True:
         old = yield from read(target)
         _check(target, options._replace(uid=None) if context.bugs.uid_of_deletion_ignored else options, old)
-        write = Write(target, None, old)
+        write = Write(target, None, (yield from in_version(target.kind, old, context)))
         yield from admission.validate(write, context)
         last, stays = _marked(target, old, options, context.now)
         try:
             if context.dry_run:
-                return _dry_answer(target, old, last, stays=stays), not stays
+                return _dry_answer(
+                    target, old, (yield from in_version(target.kind, last, context)) if stays else last, stays=stays
+                ), not stays
             if last is not old:
                 last = yield from storage.replace(target.key, last, old)
             if stays:
                 yield from admission.finish(Write(target, last, old), context)
-                return last, False
+                return (yield from in_version(target.kind, last, context)), False
             unchanged = Preconditions(resource_version=last["metadata"]["resourceVersion"])
             last = yield from storage.delete(target.key, unchanged, cached=last)
         except PreconditionFailed:

@@ -4,21 +4,28 @@ from __future__ import annotations
 
 from kubeproof.impl.apiserver import representation, storage
 from kubeproof.impl.apiserver.context import Context
+from kubeproof.impl.apiserver.custom.conversion import converted, in_version
+from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.errors import ApiError, TooEarly, bad_request
 from kubeproof.impl.apiserver.list_options import list_options, selectors, watch_options
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.representation import Representation
+from kubeproof.impl.apiserver.selectors import EVERYTHING
 from kubeproof.impl.apiserver.storage import ContinueToken, ListOptions, ObjectList, Operation, VersionMatch, WatchCaches
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event, Watch, bookmark
 from kubeproof.impl.apiserver.writes import not_found
 
 
-def get(caches: WatchCaches, request: Request, target: Target) -> Operation[Object]:
+def get(caches: WatchCaches, request: Request, target: Target, context: Context) -> Operation[Object]:
     """Read an object that may be shared: do not change it. Raises ApiError."""
-    version = request.query.get("resourceVersion", "")
+    stored = yield from _stored(caches, request.query.get("resourceVersion", ""), target)
+    return (yield from in_version(target.kind, stored, context))
+
+
+def _stored(caches: WatchCaches, version: str, target: Target) -> Operation[Object]:
     try:
         if not target.kind.strategy.is_cached:
             return (yield from storage.get(target.key, version))
@@ -31,9 +38,9 @@ def get(caches: WatchCaches, request: Request, target: Target) -> Operation[Obje
         raise _too_early(version, target) from None
 
 
-def listed(caches: WatchCaches, request: Request, target: Target) -> Operation[ObjectList]:
+def listed(caches: WatchCaches, request: Request, target: Target, context: Context) -> Operation[ObjectList]:
     """List a collection. Its objects are shared: do not change them. Raises ApiError."""
-    return (yield from _objects(caches, target, list_options(request.query, target.kind.strategy)))
+    return (yield from _in_version(caches, target, list_options(request.query, target.kind.strategy), context))
 
 
 def shown(found: ObjectList, target: Target, show: Representation) -> Object:
@@ -52,7 +59,12 @@ def watch(caches: WatchCaches, request: Request, target: Target, show: Represent
     labels, fields = selectors(request.query, target.kind.strategy)
     selected = ListOptions(not target.name, labels=labels, fields=fields)
     show_event = representation.ShownEvents(show)
-    opened = Watch(caches.of(target.key), target, selected, show_event, has_bookmarks=options.bookmarks)
+    if target.kind.strategy.converted_versions:
+        opened: Watch = ConvertedWatch(
+            caches.of(target.key), target, selected, show_event, context, has_bookmarks=options.bookmarks
+        )
+    else:
+        opened = Watch(caches.of(target.key), target, selected, show_event, has_bookmarks=options.bookmarks)
     try:
         since = storage.parsed_version(version)
     except storage.InvalidVersion:
@@ -63,7 +75,7 @@ def watch(caches: WatchCaches, request: Request, target: Target, show: Represent
         least = "0" if options.initial_events is None else version
         match = VersionMatch.NOT_OLDER_THAN if least else VersionMatch.UNSET
         try:
-            found = yield from _objects(caches, target, selected._replace(resource_version=least, match=match))
+            found = yield from _in_version(caches, target, selected._replace(resource_version=least, match=match), context)
         except TooEarly as error:
             context.awaited_version = error.version
             opened.fail(error)
@@ -75,6 +87,18 @@ def watch(caches: WatchCaches, request: Request, target: Target, show: Represent
             initial.append(bookmark(target.kind, since, INITIAL_EVENTS_END))
     opened.go_on(since, initial)
     return opened
+
+
+def _in_version(caches: WatchCaches, target: Target, options: ListOptions, context: Context) -> Operation[ObjectList]:
+    """List objects. Where a webhook converts them, a field selector is about the converted ones, so pages may be short."""
+    kind = target.kind
+    if not kind.strategy.converted_versions:
+        return (yield from _objects(caches, target, options))
+    is_about_version = any(not each.key.startswith("metadata.") for each in options.fields.requirements)
+    found = yield from _objects(caches, target, options._replace(fields=EVERYTHING) if is_about_version else options)
+    items = yield from converted(kind, found.items, kind.api_version, context)
+    selected = tuple(each for each in items if options.selects(each, kind.strategy.fields))
+    return found._replace(items=selected, remaining=None if is_about_version else found.remaining)
 
 
 def _objects(caches: WatchCaches, target: Target, options: ListOptions) -> Operation[ObjectList]:

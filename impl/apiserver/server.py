@@ -96,9 +96,9 @@ class ApiServer:
         show = representation.wanted(request, target.kind, context.now, verb)
         match verb:
             case "get":
-                return 200, representation.shown((yield from reads.get(self.caches, request, target)), show)
+                return 200, representation.shown((yield from reads.get(self.caches, request, target, context)), show)
             case "list":
-                return 200, reads.shown((yield from reads.listed(self.caches, request, target)), target, show)
+                return 200, reads.shown((yield from reads.listed(self.caches, request, target, context)), target, show)
             case "watch":
                 return 200, (yield from reads.watch(self.caches, request, target, show, context))
             case "create":
@@ -133,7 +133,7 @@ class ApiServer:
     def _delete_collection(self, request: Request, target: Target, context: Context, show: Representation) -> Operation[Object]:
         """Delete the objects one by one, in the order of names. Returns the list of them as it was before."""
         options = delete_options(request)
-        found = yield from reads.listed(self.caches, request, target)
+        found = yield from reads.listed(self.caches, request, target, context)
         for item in found.items:
             try:
                 yield from delete(target._replace(name=item["metadata"]["name"]), options, self.admission, context)

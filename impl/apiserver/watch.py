@@ -78,9 +78,13 @@ class Watch:
 
     def add(self, change: Change) -> None:
         """Note a change of the cache, if the client wants to see it."""
-        if change.version <= self._version or not f"{change.key}/".startswith(self._scope):
-            return
-        event = self._event(change)
+        if change.version > self._version and f"{change.key}/".startswith(self._scope):
+            self._take_change(change)
+
+    def _take_change(self, change: Change) -> None:
+        self._note(self._event(change.value, change.previous))
+
+    def _note(self, event: Event | None) -> None:
         if event is None:
             return
         if len(self._pending) >= PENDING_LIMIT:
@@ -109,9 +113,9 @@ class Watch:
         self._is_open = False
         self._cache.close(self, self._interest)
 
-    def _event(self, change: Change) -> Event | None:
+    def _event(self, after: Object | None, before: Object | None) -> Event | None:
         """An object that begins to be selected is ADDED; one that ceases to be is DELETED, in its last selected state."""
-        value, previous = self._selected(change.value), self._selected(change.previous)
+        value, previous = self._selected(after), self._selected(before)
         if value is None:
             return None if previous is None else Event("DELETED", previous)
         return Event("ADDED" if previous is None else "MODIFIED", value)

@@ -21,6 +21,7 @@ from kubeproof.impl.store import StoreError
 Value = TypeVar("Value")
 Outcome = Literal["responded", "failed", "skipped", "late"]
 """A call is late if the request for which it is made has no time left."""
+REVIEW_VERSIONS = ("v1", "v1beta1")
 SUCCESS = range(200, 207)
 SHOWN_MAX = 2048
 """Characters of a response that an error quotes."""
@@ -84,7 +85,7 @@ def made(calls: Sequence[Call], webhooks: Webhooks) -> Operation[Sequence[Result
         return cast(Sequence[Result], (yield cast(Any, Calls(calls))))
     if webhooks is Webhooks.UNREACHABLE:
         return [unreachable(each) for each in calls]
-    return [Result("skipped", "this server calls no webhooks") for _ in calls]
+    return [Result("skipped", "this server does not call webhooks here") for _ in calls]
 
 
 def unreachable(call: Call) -> Result:

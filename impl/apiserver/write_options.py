@@ -25,6 +25,7 @@ def read_options(context: Context, request: Request) -> None:
         if causes := [*_patch_problems(request), *_problems(query)]:
             raise invalid_options(OPTIONS[method], causes)
         context.dry_run, context.field_validation = "dryRun" in query, query.get("fieldValidation") or "Warn"
+        context.options = {name: query[name] for name in ("fieldManager", "fieldValidation") if query.get(name)}
 
 
 def _program(request: Request) -> str:

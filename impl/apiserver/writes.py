@@ -7,6 +7,7 @@ from typing import Literal
 
 from kubeproof.impl.apiserver import metadata, storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
+from kubeproof.impl.apiserver.custom.conversion import for_store, in_version
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.managed_fields.tracking import keep_times, tracker_of
 from kubeproof.impl.apiserver.paths import Target
@@ -32,7 +33,7 @@ def create(target: Target, value: Object, admission: Admission, context: Context
         yield from _undo(write)
         raise
     yield from admission.finish(write, context)
-    return stored
+    return (yield from in_version(target.kind, stored, context))
 
 
 def _undo(write: Write) -> Operation[None]:
@@ -50,7 +51,7 @@ def _create(write: Write, value: Object, admission: Admission, context: Context)
     require_valid(target, value, None, context)
     yield from admission.validate(write, context)
     name = value["metadata"]["name"]
-    key, value = target._replace(name=name).key, strategy.persisted(value)
+    key, value = target._replace(name=name).key, (yield from for_store(kind, value, context))
     try:
         if not context.dry_run:
             return (yield from storage.create(key, value))
@@ -75,8 +76,9 @@ def update(
     """
     while True:
         stored = yield from read(target)
-        old = target.kind.strategy.loaded(stored)
-        value = change(stored)
+        seen = yield from in_version(target.kind, stored, context)
+        old = target.kind.strategy.loaded(seen)
+        value = change(seen)
         if verb == "update":
             _require_uid(target, value, old["metadata"]["uid"])
         write = Write(target, value, old)
@@ -93,7 +95,7 @@ def update(
             yield from _undo(write)
             raise
         yield from admission.finish(Write(target, None, old) if is_gone else write, context)
-        return stored
+        return (yield from in_version(target.kind, stored, context))
 
 
 def update_or_create(
@@ -141,7 +143,7 @@ def _update(write: Write, stored: Object, admission: Admission, context: Context
     keep_times(value, old)
     yield from admission.validate(write, context)
     is_gone = bool(old["metadata"].get("deletionTimestamp")) and not target.kind.strategy.is_kept(value) and not _grace(old)
-    value = target.kind.strategy.persisted(value)
+    value = yield from for_store(target.kind, value, context)
     if context.dry_run:
         return encode(value), is_gone
     try:

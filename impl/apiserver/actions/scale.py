@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.actions.subresources import body_of
 from kubeproof.impl.apiserver.bodies import content_type, named, patched_object
 from kubeproof.impl.apiserver.checks import at_least
 from kubeproof.impl.apiserver.context import Admission, Context
+from kubeproof.impl.apiserver.custom.conversion import in_version
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, internal_error, method_not_allowed
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.managed_fields.field_sets import FieldSet
@@ -51,7 +52,7 @@ def scale(admission: Admission, target: Target, request: Request, context: Conte
     strategy, fields = target.kind.strategy, target.kind.strategy.scaled_fields
     if request.method == "GET":
         wanted = representation.wanted(request, OF_CUSTOM if strategy.is_custom else SCALE, context.now)
-        workload = strategy.served((yield from read(target)))
+        workload = strategy.served((yield from in_version(target.kind, (yield from read(target)), context)))
         shown = scale_of(workload, fields)
         if strategy.is_custom and _at(workload, fields.wanted) is None:
             raise internal_error(f'the spec replicas field ".{fields.wanted}" does not exist')

@@ -20,6 +20,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.apiserver.writes import update
 
 RULES = "x-kubernetes-validations"
@@ -56,8 +57,6 @@ def _left_out(spec: Object) -> Iterator[str]:
     """Parts of a definition that this server ignores."""
     if _has_rules(spec["versions"]):
         yield f"this server does not check the rules in {RULES}"
-    if spec["conversion"]["strategy"] == "Webhook":
-        yield "this server does not call the webhook for conversion: objects have the same fields in each version"
 
 
 def _has_rules(value: Any) -> bool:
@@ -130,10 +129,11 @@ def _clean_up(definition: Object, context: Context) -> Operation[None]:
     if CLEANUP not in definition["metadata"].get("finalizers", ()):
         return
     if kind is not None:
+        unconverted = replace(context, webhooks=Webhooks.SKIPPED, warnings=[])  # a conversion webhook may be gone already
         for item in (yield from storage.list_(f"/{kind.folder}", ListOptions(recursive=True))).items:
             target = Target(kind, item["metadata"].get("namespace", ""), item["metadata"]["name"])
             try:
-                yield from delete(target, DeleteOptions(), Admission(), context)
+                yield from delete(target, DeleteOptions(), Admission(), unconverted)
             except ApiError as error:
                 if error.reason != "NotFound":
                     raise

@@ -43,6 +43,7 @@ class CustomStrategy(Strategy):
         self.schema: Schema = version["schema"]["openAPIV3Schema"]
         self._api_version = f"{spec['group']}/{version['name']}"
         self._versions = Versions(definition)
+        self.converted_versions = self._versions if self._versions.webhook else None
         self.selectable_paths = tuple(each["jsonPath"] for each in version.get("selectableFields", ()))
 
     def prune(self, value: Object) -> list[str]:

@@ -13,6 +13,10 @@ EXPONENT_FROM = 1e21
 """Go writes smaller whole numbers without a point and without an exponent."""
 
 
+class Converted(dict[str, Any]):
+    """An object that a webhook has converted. It gets no defaults of its new version."""
+
+
 class Versions:
     """Every version has its own fields and defaults. Objects are stored in one of them."""
 
@@ -21,11 +25,13 @@ class Versions:
         self._schemas: dict[str, Schema] = {f"{group}/{each['name']}": each["schema"]["openAPIV3Schema"] for each in versions}
         self.storage: str = next(f"{group}/{each['name']}" for each in versions if each["storage"])
         """The apiVersion in which objects are written."""
+        self.webhook: Object = definition["spec"]["conversion"].get("webhook") or {}
+        """The webhook that converts objects before they come here (conversion.py); empty if there is none."""
 
     def read(self, stored: Object, api_version: str) -> Object:
         """A stored object in a version. It gets today's defaults of the version in which it was stored, and no others."""
         value: Object = _copied(stored)
-        if schema := self._schemas.get(value["apiVersion"]):
+        if not isinstance(stored, Converted) and (schema := self._schemas.get(value["apiVersion"])):
             structural.prune(value, schema)
             structural.default(value, schema)
         return self.converted(value, api_version)
@@ -38,7 +44,12 @@ class Versions:
         """The object in another version. The given one may be changed."""
         if value["apiVersion"] != api_version:
             value["apiVersion"] = api_version
-            structural.prune(value, self._schemas[api_version])
+            self.pruned(value)
+        return value
+
+    def pruned(self, value: Object) -> Object:
+        """The object, from which the fields are removed that its version lacks."""
+        structural.prune(value, self._schemas[value["apiVersion"]])
         return value
 
 
