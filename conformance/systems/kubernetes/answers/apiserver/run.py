@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 from msgspec import UNSET
@@ -21,6 +21,8 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
     Request,
     Response,
     WatchEvent,
+    WebhookRequest,
+    WebhookResponse,
 )
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
@@ -28,8 +30,10 @@ from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.watch import Event as Change
 from kubeproof.impl.apiserver.watch import Watch
+from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks, until_calls
 
 
 def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunChecker]:
@@ -42,6 +46,15 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     if options.revision > 1:
         raise InvalidInput(path, 1, "options.revision: expected a server that began without objects, not with those of --data")
     return run, RunChecker(options)
+
+
+class _Waiting(NamedTuple):
+    """An operation of the reference that waits for webhooks: its calls, those that the Run has shown, and their results."""
+
+    operation: storage.Operation[Any]
+    calls: Calls
+    seen: list[Call]
+    results: list[Result]
 
 
 class RunChecker(ComparingChecker):
@@ -59,6 +72,7 @@ class RunChecker(ComparingChecker):
         self._watches: dict[int, Watch] = {}
         self._shown: dict[int, list[Change]] = {}
         """Events of the reference's watches that are not compared yet."""
+        self._waiting: dict[int, _Waiting] = {}
 
     def take(self, line: int, event: Event) -> None:
         """Judge an event. Raises OtherAnswer or CannotBeJudged."""
@@ -69,6 +83,10 @@ class RunChecker(ComparingChecker):
                 self._compare_response(line, event)
             case WatchEvent():
                 self._compare_event(line, event)
+            case WebhookRequest():
+                self._compare_call(line, event)
+            case WebhookResponse():
+                self._take_result(event)
             case Compact():
                 self._server.run(storage.compact(event.args.revision))
         self.has_compared |= isinstance(event, Response | WatchEvent)
@@ -81,14 +99,50 @@ class RunChecker(ComparingChecker):
             body = b"" if sent.body is UNSET else sent_body(sent.body)
         except ValueError as error:
             raise CannotBeJudged(f"args.body: {error}") from None
-        response = self._server.handle(messages.Request.to(sent.method, sent.path, sent.headers, body))
         self._names[sent.number] = f"request {sent.number}: {sent.method} {sent.path}"
-        if isinstance(response.body, Watch):
-            self._watches[sent.number], response = response.body, response._replace(body=None)
-        self._responses[sent.number] = response
+        request = messages.Request.to(sent.method, sent.path, sent.headers, body)
+        context = self._server.context(Webhooks.SKIPPED if sent.skips_webhooks else Webhooks.CALLED)
+        self._go_on(sent.number, self._server.api.handle(request, context))
+
+    def _go_on(self, number: int, operation: storage.Operation[Any], results: list[Result] | None = None) -> None:
+        """Take a request, or the conversion for a watch, to its end or to its next calls."""
+        found = self._server.run(until_calls(operation, results))
+        if isinstance(found, Calls):
+            self._waiting[number] = _Waiting(operation, found, [], [])
+        elif found is not None:
+            if isinstance(found.body, Watch):
+                self._watches[number], found = found.body, found._replace(body=None)
+            self._responses[number] = found
+
+    def _compare_call(self, line: int, event: WebhookRequest) -> None:
+        seen = event.args
+        if seen.number not in self._names:
+            raise CannotBeJudged(f"args.number: expected that of an earlier request, got {seen.number}")
+        watch = self._watches.get(seen.number)
+        if seen.number not in self._waiting and isinstance(watch, ConvertedWatch) and watch.is_behind:
+            self._go_on(seen.number, watch.catch_up())
+        waiting = self._waiting.get(seen.number)
+        if waiting is None or len(waiting.seen) == len(waiting.calls):
+            raise OtherAnswer(line, self._names[seen.number], Difference("webhook", None, seen.webhook))
+        waiting.seen.append(call := waiting.calls[len(waiting.seen)])
+        expected = {"webhook": call.webhook, "url": call.url, "body": call.review}
+        body = call.review if seen.body is UNSET else seen.body
+        self._compare(line, seen.number, expected, {"webhook": seen.webhook, "url": seen.url, "body": body})
+
+    def _take_result(self, event: WebhookResponse) -> None:
+        seen = event.args
+        waiting = self._waiting.get(seen.number)
+        if waiting is None or len(waiting.results) == len(waiting.seen):
+            raise CannotBeJudged(f"args.number: expected a request that has called a webhook, got {seen.number}")
+        waiting.results.append(Result(seen.outcome, seen.text, seen.code))
+        if len(waiting.results) == len(waiting.calls):
+            del self._waiting[seen.number]
+            self._go_on(seen.number, waiting.operation, waiting.results)
 
     def _compare_response(self, line: int, event: Response) -> None:
         seen = event.args
+        if waiting := self._waiting.get(seen.number):
+            raise OtherAnswer(line, self._names[seen.number], Difference("webhook", waiting.calls[-1].webhook, None))
         expected = self._responses.pop(seen.number, None)
         if expected is None:
             raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {seen.number}")

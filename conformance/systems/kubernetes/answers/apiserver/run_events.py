@@ -7,6 +7,7 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Struct
 
 from kubeproof.impl.apiserver.access import Authorization
+from kubeproof.impl.apiserver.webhook_calls import Outcome
 
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
@@ -39,10 +40,12 @@ class RequestArgs(_Strict, kw_only=True):
     path: str
     headers: dict[str, str] = {}
     body: Any = UNSET
+    skips_webhooks: bool = False
+    """The client is inside of the server, and cannot wait."""
 
 
 class Request(_Event, kw_only=True, tag="request"):
-    """A client sends a request. It is answered before the next one."""
+    """A client sends a request. It is answered before the next one, unless it waits for webhooks."""
 
     args: RequestArgs
 
@@ -76,6 +79,36 @@ class WatchEvent(_Event, kw_only=True, tag="event"):
     args: WatchEventArgs
 
 
+class WebhookRequestArgs(_Strict, kw_only=True):
+    """`number` is that of the request, or of the watch, that waits. A body that is very large is left out."""
+
+    number: Natural
+    webhook: str
+    url: str
+    body: Any = UNSET
+
+
+class WebhookRequest(_Event, kw_only=True, tag="webhook-request"):
+    """The server calls a webhook."""
+
+    args: WebhookRequestArgs
+
+
+class WebhookResponseArgs(_Strict, kw_only=True):
+    """`text` is the body of the response, or the reason why there is none."""
+
+    number: Natural
+    outcome: Outcome
+    code: int = 0
+    text: str
+
+
+class WebhookResponse(_Event, kw_only=True, tag="webhook-response"):
+    """A call has ended. The results of calls that were made together follow each other, in the order of the calls."""
+
+    args: WebhookResponseArgs
+
+
 class CompactArgs(_Strict, kw_only=True):
     revision: Natural
 
@@ -86,4 +119,4 @@ class Compact(_Event, kw_only=True, tag="compact"):
     args: CompactArgs
 
 
-Event = Request | Response | WatchEvent | Compact
+Event = Request | Response | WatchEvent | WebhookRequest | WebhookResponse | Compact
