@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver.admission.namespace_lifecycle import NamespaceLife
 from kubeproof.impl.apiserver.admission.node_declared_features import NodeDeclaredFeatureValidator
 from kubeproof.impl.apiserver.admission.persistent_volume_claim_resize import PersistentVolumeClaimResize
 from kubeproof.impl.apiserver.admission.pod_resize_validator import PodResizeValidator
+from kubeproof.impl.apiserver.admission.pod_security import PodSecurity
 from kubeproof.impl.apiserver.admission.pod_topology_labels import PodTopologyLabels
 from kubeproof.impl.apiserver.admission.priority import Priority
 from kubeproof.impl.apiserver.admission.resource_quota import ResourceQuota
@@ -48,6 +49,7 @@ class AllPlugins(Admission):
             LimitRanger(caches),
             ServiceAccount(caches),
             TaintNodesByCondition(),
+            PodSecurity(caches),
             Priority(caches),
             DefaultTolerationSeconds(),
             DefaultStorageClass(caches),
