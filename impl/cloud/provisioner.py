@@ -31,7 +31,7 @@ from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES, PROVISIONED_BY, PROVISIONERS, SELECTED_NODE
 
-DRIVER = "disk.kubeproof.dev"
+DRIVER = "disk.kubeproof.io"
 ZONE = "topology.kubernetes.io/zone"
 ZONES = ("zone-a", "zone-b", "zone-c")
 STANDARD: Object = {
