@@ -98,6 +98,8 @@ class Controller(NamedTuple):
     """Is given the view, the memory of the key (None at first), the key and the time."""
     starts: tuple[Hashable, ...] = ()
     """Keys whose step runs at the start, such as that of a periodic pass, which goes on by `after_s`."""
+    custom: Callable[[View], Iterable[Watched]] = lambda _view: ()
+    """What it watches of the kinds that users define. It must watch their definitions, too."""
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:

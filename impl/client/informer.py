@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import count
 from typing import NamedTuple, Protocol
 
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -15,6 +16,7 @@ ANY_STATE = f"{NEWEST_STATE}&resourceVersion=0"
 
 
 OK = 200
+ATTEMPTS = 10
 
 
 class Stream(Protocol):
@@ -24,6 +26,12 @@ class Stream(Protocol):
     has_ended: bool
 
     def take(self, now: str) -> list[Event]: ...
+
+    def close(self) -> None: ...
+
+
+class Unavailable(Exception):
+    """The server rejects a watch, or ends it at once again and again."""
 
 
 def at_the_start(bugs: Bugs) -> str:
@@ -46,7 +54,7 @@ class News(NamedTuple):
 
 
 class Informer:
-    """`notify` is called when there are events to take."""
+    """`notify` is called when there are events to take. Raises Unavailable, as does `take`."""
 
     def __init__(self, path: str, send: Callable[[Request], Response], notify: Callable[[], None], bugs: Bugs = NO_BUGS) -> None:
         self._path, self._send, self._notify, self._bugs = path, send, notify, bugs
@@ -65,7 +73,10 @@ class Informer:
         There are none before all objects have come, since those that are missing would be taken for deleted.
         """
         self._receive()
+        attempts = count()
         while self._watch.has_ended:
+            if next(attempts) == ATTEMPTS:
+                raise Unavailable(f"{self._path}: the watch ends at once")
             if self._is_expired or not self._has_begun or self._bugs.any_state_after_a_break:
                 self._begin(after_a_break(self._bugs))
             else:
@@ -74,6 +85,10 @@ class Informer:
             return News([])
         events, self._events, is_new, self._is_new = self._events, [], self._is_new, False
         return News(events, is_new, self._version)
+
+    def close(self) -> None:
+        """End the watch."""
+        self._watch.close()
 
     def _receive(self) -> None:
         """Take the events of the watch. An error means that changes are missing."""
@@ -95,7 +110,8 @@ class Informer:
 
     def _open(self, state: str) -> None:
         response = self._send(Request.to("GET", f"{self._path}{'&' if '?' in self._path else '?'}watch=1&{state}"))
-        assert response.code == OK, f"{self._path}: {response}"
+        if response.code != OK:
+            raise Unavailable(f"{self._path}: {response}")
         self._watch: Stream = response.body
         self._watch.notify = self._notify
         self._receive()

@@ -11,13 +11,15 @@ from math import inf
 
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Controller
-from kubeproof.impl.client.informer import Informer
+from kubeproof.impl.client.informer import Informer, Unavailable
 from kubeproof.impl.client.process import Handle, Requests, answered, sender
-from kubeproof.impl.client.requests import Resource
+from kubeproof.impl.client.requests import DEFINITIONS, Resource
 from kubeproof.impl.client.workers import PATIENCE, Patience, Workers
 
 RESYNC_S = 12 * 60 * 60
 """The time after which controllers look at all objects again (--min-resync-period)."""
+DISCOVERY_S = 30
+"""A kind of a user that could not be watched is tried again after this time."""
 
 
 class ControllerManager:
@@ -36,24 +38,26 @@ class ControllerManager:
         controllers = tuple(controllers)
         self.workers = Workers(controllers, bugs, patience)
         self.view = self.workers.view
-        self._handle = handle
-        self._resync_at = inf
+        self._handle, self._notify, self._bugs = handle, notify, bugs
+        self._resync_at = self._discover_at = inf
         self._informers: dict[Resource, Informer] = {}
+        self._custom: dict[Resource, Informer] = {}
+        """Those of kinds that users have defined. They come and go, and nobody waits for them: one may never begin."""
         self._changed: dict[Resource, None] = {}
         """The collections whose informers have news."""
         for resource, _, selector in [each for controller in controllers for each in controller.watches]:
             if resource not in self._informers:
-                path = resource.everywhere + (f"?{selector}" if selector else "")
-                note = partial(self._note, resource, notify)
-                self._informers[resource] = Informer(path, sender(handle, user_agent), note, bugs)
+                self._informers[resource] = self._informer(resource, selector)
                 self._changed[resource] = None
 
     def update(self, now: float, late: Collection[Resource] = ()) -> bool:
         """Take the events of all watches but those that are late. Returns whether there is something to do."""
         changed, self._changed = self._changed, {each: None for each in self._changed if each in late}
         for resource in changed:
-            if resource not in late:
+            if resource in self._informers and resource not in late:
                 self.workers.observe(resource, self._informers[resource].take())
+        if changed or now >= self._discover_at:
+            self._update_custom([each for each in changed if each not in late], now)
         self._resync_at = min(self._resync_at, now + RESYNC_S)
         if now >= self._resync_at:
             self.workers.resync()
@@ -77,6 +81,27 @@ class ControllerManager:
         """Whether all collections were seen. Before that, controllers would take for missing what they have not seen."""
         return all(each.has_begun for each in self._informers.values())
 
-    def _note(self, resource: Resource, notify: Callable[[], None]) -> None:
+    def _update_custom(self, changed: Collection[Resource], now: float) -> None:
+        """Watch the kinds that are defined now, and take their events."""
+        due = [each for each in changed if each in self._custom]
+        if DEFINITIONS in changed or now >= self._discover_at:
+            wanted, self._discover_at = self.workers.follow_definitions(), inf
+            for resource in [each for each in self._custom if each not in wanted]:
+                self._custom.pop(resource).close()
+            due = [each for each in wanted if each in due or each not in self._custom]
+        for resource in due:
+            try:
+                if resource not in self._custom:
+                    self._custom[resource] = self._informer(resource)
+                self.workers.observe(resource, self._custom[resource].take())
+            except Unavailable:
+                self._custom.pop(resource, None)
+                self._discover_at = min(self._discover_at, now + DISCOVERY_S)
+
+    def _informer(self, resource: Resource, selector: str = "") -> Informer:
+        path = resource.everywhere + (f"?{selector}" if selector else "")
+        return Informer(path, sender(self._handle, self.user_agent), partial(self._note, resource), self._bugs)
+
+    def _note(self, resource: Resource) -> None:
         self._changed[resource] = None
-        notify()
+        self._notify()

@@ -60,6 +60,7 @@ CRON_JOBS = Resource("/apis/batch/v1", "cronjobs")
 POD_DISRUPTION_BUDGETS = Resource("/apis/policy/v1", "poddisruptionbudgets")
 ENDPOINT_SLICES = Resource("/apis/discovery.k8s.io/v1", "endpointslices")
 LEASES = Resource("/apis/coordination.k8s.io/v1", "leases")
+DEFINITIONS = Resource("/apis/apiextensions.k8s.io/v1", "customresourcedefinitions")
 STORAGE_CLASSES = Resource("/apis/storage.k8s.io/v1", "storageclasses")
 
 

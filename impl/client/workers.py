@@ -5,7 +5,7 @@ The whole state can be exported as one hashable value, and restored.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Collection, Hashable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -69,6 +69,7 @@ class Workers:
         self._listeners: dict[Resource, list[tuple[_Worker, Keys]]] = {}
         self._selected: set[Resource] = set()
         """Collections of which only a part is seen."""
+        self._custom: Collection[Resource] = ()
         for worker in self._workers:
             for resource, keys, selector in worker.controller.watches:
                 self._listeners.setdefault(resource, []).append((worker, keys))
@@ -83,6 +84,22 @@ class Workers:
         self._versions[resource] = max(self._versions[resource], news.version)
         for change in [*self._changes(resource, news)]:
             self._notify(change)
+
+    def follow_definitions(self) -> Collection[Resource]:
+        """Listen to the kinds that users have defined now, and return them. The objects of former ones count as deleted."""
+        listeners: dict[Resource, list[tuple[_Worker, Keys]]] = {}
+        for worker in self._workers:
+            for resource, keys, _ in worker.controller.custom(self.view):
+                if resource in self._custom or resource not in self._listeners:
+                    listeners.setdefault(resource, []).append((worker, keys))
+        for resource in self._custom:
+            if resource not in listeners:
+                self.observe(resource, News([], is_new_beginning=True))
+                del self._listeners[resource], self._versions[resource]
+        self._listeners |= listeners
+        self._versions = dict.fromkeys(listeners, 0) | self._versions
+        self._custom = listeners.keys()
+        return self._custom
 
     def resync(self) -> None:
         """Work on all objects again, as if each had changed."""
@@ -139,7 +156,7 @@ class Workers:
         if written.uid:
             found = self.view.get(written.resource, written.key)
             return found is None or found["metadata"]["uid"] != written.uid
-        return self._versions[written.resource] >= written.version
+        return self._versions.get(written.resource, written.version) >= written.version
 
     def sees_all(self, resource: Resource) -> bool:
         """Whether all objects of a collection are seen."""

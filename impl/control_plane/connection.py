@@ -38,6 +38,10 @@ class RemoteWatch:
         self.has_ended = self.is_over
         return events
 
+    def close(self) -> None:
+        """Tell nobody of further events."""
+        self.notify = lambda: None
+
 
 class Connection:
     """Sends the requests of a process to one of some API servers. When that does not answer, the next one is tried."""

@@ -6,7 +6,7 @@ orphans leaves it until its dependents have lost their references. See kubernete
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Generator, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple
 
@@ -15,13 +15,12 @@ from kubeproof.impl.client.controller import Change, Controller, Failed, Next, S
 from kubeproof.impl.client.requests import Object, Resource, delete, get, merge
 from kubeproof.impl.client.view import Key, View, by_owner, key_of
 from kubeproof.impl.controllers.bugs import Bugs
-from kubeproof.impl.controllers.kinds import BY_NAME, STORED, Stored
+from kubeproof.impl.controllers.kinds import STORED, Stored, custom_kinds, definitions_of, kind_of
 
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
-DEFINITIONS = BY_NAME["apiextensions.k8s.io/v1", "CustomResourceDefinition"].resource
-CUSTOM = "kinds that users have defined"
-"""The key of all their objects, which are not watched."""
-CUSTOM_PERIOD_S = 30
+BUILT_IN = frozenset(each.resource for each in STORED)
+UNWATCHED_PERIOD_S = 30
+"""An owner of a kind that is not watched is looked for so often."""
 
 
 class Item(NamedTuple):
@@ -36,39 +35,43 @@ class Item(NamedTuple):
         return self.resource.path(*self.key)
 
 
+class Bereft(NamedTuple):
+    """An object whose owner of a custom kind was seen to go. Once that kind is deleted, too, nobody can be asked about it."""
+
+    item: Item
+    owner: str
+    """Its uid."""
+
+
 def garbage_collector(bugs: Bugs) -> Controller:
-    """The controller for all built-in kinds."""
-    watches = tuple([Watched(each.resource, partial(_concerned, bugs)) for each in STORED])
-    return Controller("generic-garbage-collector", watches, partial(_reconcile, bugs))
+    """The controller for all kinds."""
+
+    def watched(kinds: Iterable[Stored]) -> tuple[Watched, ...]:
+        return tuple([Watched(each.resource, partial(_concerned, bugs)) for each in kinds])
+
+    reconcile = partial(_reconcile, bugs)
+    return Controller("generic-garbage-collector", watched(STORED), reconcile, custom=lambda view: watched(custom_kinds(view)))
 
 
-def _custom(view: View) -> Iterator[Resource]:
-    """The collections that users have defined."""
-    for definition in view.all(DEFINITIONS):
-        spec = definition["spec"]
-        version = next(each["name"] for each in spec["versions"] if each["storage"])
-        yield Resource(f"/apis/{spec['group']}/{version}", spec["names"]["plural"])
-
-
-def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | str]:
+def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft]:
     """The object itself, its dependents when it is deleted, and owners that need not wait for it any more.
 
     One that was deleted and created again while its watch was broken has changed its uid.
     """
     old, new = change.old, change.new
-    if change.resource == DEFINITIONS and old is None:
-        yield CUSTOM
     if old and new and _facts(old) == _facts(new):
         return
     key = key_of(change.value)
     if new and (_owners(new) or _is_deleted(new)) and not (bugs.deletions_of_owners_only and old is None):
         yield Item(change.resource, key)
-    if new is None or _waits(new):
+    if new is None and change.resource not in BUILT_IN:
+        yield from [Bereft(item, change.value["metadata"]["uid"]) for item, _ in _dependents(view, change.value)]
+    elif new is None or _waits(new):
         yield from [item for item, _ in _dependents(view, change.value)]
     if old and new and old["metadata"]["uid"] != new["metadata"]["uid"]:
         yield from [item for item, _ in _dependents(view, old)]
     for owner in _owners(old or {"metadata": {}}):
-        kind = BY_NAME.get((owner["apiVersion"], owner["kind"]))
+        kind = kind_of(view, owner)
         if kind and (new is None or owner not in _owners(new)):
             yield Item(kind.resource, Key(key.namespace if kind.is_namespaced else "", owner["name"]))
 
@@ -79,16 +82,25 @@ def _facts(value: Object) -> tuple[object, ...]:
     return tuple([metadata.get(name) for name in ("uid", "deletionTimestamp", "finalizers", "ownerReferences")])
 
 
-def _reconcile(bugs: Bugs, view: View, _memory: None, item: Item | str, _now: float) -> Step:
-    if isinstance(item, Item):
-        value = view.get(*item)
-        return (yield from _look(bugs, view, item, value)) if value else None
-    resources = [*_custom(view)]
-    for resource in resources:
-        found = yield from sent_unless_gone(get(resource.everywhere))
-        for value in found["items"] if found else ():
-            yield from _look(bugs, view, Item(resource, key_of(value)), value)
-    return Next(after_s=CUSTOM_PERIOD_S) if resources else None
+def _reconcile(bugs: Bugs, view: View, _memory: None, key: Item | Bereft, _now: float) -> Step:
+    item = key if isinstance(key, Item) else key.item
+    value = view.get(*item)
+    if value is None:
+        return None
+    lost = [each for each in _owners(value) if isinstance(key, Bereft) and each["uid"] == key.owner]
+    if lost and not _is_deleted(value) and kind_of(view, lost[0]) is None and not definitions_of(view, lost[0]):
+        yield from _forsake(item, value, lost[0])
+        return None
+    return (yield from _look(bugs, view, item, value))
+
+
+def _forsake(item: Item, value: Object, owner: Object) -> Work:
+    """Delete an object whose only owner is gone with its kind. One that has others, and has not changed, loses this one."""
+    if others := [each for each in _owners(value) if each["uid"] != owner["uid"]]:
+        seen = {name: value["metadata"][name] for name in ("uid", "resourceVersion")}
+        yield from sent_unless_gone(merge(item.path, {"metadata": seen | {"ownerReferences": others}}))
+    else:
+        yield from _delete(item, value, _policy(value))
 
 
 def _look(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
@@ -114,7 +126,7 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
     """Delete an object if none of its owners is left, else remove its references to those that are gone."""
     gone, is_waited_for, is_known = [], False, True
     for owner in _owners(value):
-        kind = BY_NAME.get((owner["apiVersion"], owner["kind"]))
+        kind = kind_of(view, owner)
         if kind is None:
             kind, is_known = (yield from _discovered(owner)), False
         if kind.is_namespaced and not item.key.namespace:
@@ -126,7 +138,7 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
     if len(gone) < len(_owners(value)):
         if gone:
             yield from _disown(item, value, gone)
-        return None if is_known else Next(after_s=CUSTOM_PERIOD_S)
+        return None if is_known else Next(after_s=UNWATCHED_PERIOD_S)
     dependents = [each for _, each in _dependents(view, value)]
     if is_waited_for and dependents:
         if any(_waits(each) for each in dependents):
@@ -134,10 +146,7 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
             return Next(has_failed=True)
         yield from _delete(item, value, "Foreground")
     else:
-        finalizers = _finalizers(value)
-        yield from _delete(
-            item, value, "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else "Background"
-        )
+        yield from _delete(item, value, _policy(value))
     return None
 
 
@@ -151,7 +160,7 @@ def _found(bugs: Bugs, view: View, kind: Stored, namespace: str, owner: Object) 
 
 
 def _discovered(owner: Object) -> Generator[Request, Response, Stored]:
-    """A kind that is not built in. Raises Failed if the API server does not know it, either: it may come."""
+    """A kind that is not watched. Raises Failed if the API server does not know it, either: it may come."""
     group_version = f"/apis/{owner['apiVersion']}" if "/" in owner["apiVersion"] else f"/api/{owner['apiVersion']}"
     answer = yield from sent_unless_gone(get(group_version))
     for each in (answer or {"resources": ()})["resources"]:
@@ -161,8 +170,8 @@ def _discovered(owner: Object) -> Generator[Request, Response, Stored]:
 
 
 def _dependents(view: View, owner: Object) -> list[tuple[Item, Object]]:
-    uid = owner["metadata"]["uid"]
-    return [(Item(kind.resource, key_of(each)), each) for kind in STORED for each in view.select(kind.resource, by_owner, uid)]
+    uid, kinds = owner["metadata"]["uid"], (*STORED, *custom_kinds(view))
+    return [(Item(kind.resource, key_of(each)), each) for kind in kinds for each in view.select(kind.resource, by_owner, uid)]
 
 
 def _owners(value: Object) -> list[Object]:
@@ -173,6 +182,12 @@ def _owners(value: Object) -> list[Object]:
 def _finalizers(value: Object) -> list[str]:
     finalizers: list[str] = value["metadata"].get("finalizers") or []
     return finalizers
+
+
+def _policy(value: Object) -> str:
+    """How an object wants its own dependents to be treated."""
+    finalizers = _finalizers(value)
+    return "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else "Background"
 
 
 def _is_deleted(value: Object) -> bool:

@@ -12,11 +12,11 @@ from functools import partial
 from kubeproof.impl.apiserver.admission.usage import usage_of
 from kubeproof.impl.apiserver.admission.usage.scopes import is_about
 from kubeproof.impl.apiserver.amounts import ZERO, Amounts, plus
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, sent_unless_gone
-from kubeproof.impl.client.requests import PODS, RESOURCE_QUOTAS, SERVICES, Object, replace
+from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent_unless_gone
+from kubeproof.impl.client.requests import DEFINITIONS, PODS, RESOURCE_QUOTAS, SERVICES, Object, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_namespace, key_of
-from kubeproof.impl.controllers.kinds import STORED
+from kubeproof.impl.controllers.kinds import STORED, custom_kinds
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import has_ended
 
@@ -27,7 +27,12 @@ def resource_quota(options: Options) -> Controller:
     """The controller for all quotas."""
     watches = [Watched(each.resource, partial(_quotas, each.name)) for each in COUNTED if each.resource != RESOURCE_QUOTAS]
     quotas = Watched(RESOURCE_QUOTAS, _changed)
-    return Controller("resourcequota-controller", (quotas, *watches), partial(_reconcile, options.resource_quota_sync_period))
+    reconcile = partial(_reconcile, options.resource_quota_sync_period)
+    return Controller("resourcequota-controller", (quotas, *watches, Watched(DEFINITIONS, no_keys)), reconcile, custom=_custom)
+
+
+def _custom(view: View) -> Iterable[Watched]:
+    return [Watched(each.resource, partial(_quotas, each.name)) for each in custom_kinds(view) if each.is_namespaced]
 
 
 def _changed(_view: View, change: Change) -> Iterable[Key]:
@@ -69,7 +74,7 @@ def _reconcile(period: float, view: View, _memory: None, key: Key, now: float) -
 def _used(view: View, quota: Object, hard: Mapping[str, str], now: float) -> Amounts:
     """The usage of each resource that a quota limits."""
     total: Amounts = dict.fromkeys(sorted(hard), ZERO)
-    for resource, name, _ in COUNTED:
+    for resource, name, _ in (*COUNTED, *custom_kinds(view)):
         usage = usage_of(name)
         if any(map(usage.counts, hard)):
             for value in view.select(resource, by_namespace, quota["metadata"]["namespace"]):

@@ -6,11 +6,14 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.controller import Change
 from kubeproof.impl.client.requests import CONFIG_MAPS
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.resource_quota import resource_quota
 from tests.impl.apiserver.client import MAPS, names
 from tests.impl.controllers.world import World
 
@@ -111,18 +114,86 @@ def test_owners_that_came_again_while_nobody_looked() -> None:
     assert [*keys(view, Change(CONFIG_MAPS, old, new))] == [Item(CONFIG_MAPS, Key("", "child"))]
 
 
-def test_kinds_that_users_define() -> None:
-    world = World(garbage_collector(NO_BUGS))
-    names_ = {"plural": "widgets", "singular": "widget", "kind": "Widget"}
-    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
-    definition = {"group": "example.com", "scope": "Namespaced", "names": names_, "versions": [version]}
-    world.create("widgets.example.com", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", spec=definition)
-    widgets, kind = "/apis/example.com/v1/namespaces/default/widgets", {"apiVersion": "example.com/v1", "kind": "Widget"}
-    owner = world.create("owner", widgets, **kind)
-    world.create("child", metadata=owned_by(kind | _named(owner)))
-    world.create("part", widgets, metadata=owned_by(kind | _named(owner)), **kind)
-    world.pass_time(40)
-    assert (names(world.get(widgets)), names(world.get(MAPS))) == (["owner", "part"], ["child"])
-    world.do("DELETE", f"{widgets}/owner", {"propagationPolicy": "Foreground"})
-    world.pass_time(70)
-    assert (names(world.get(widgets)), names(world.get(MAPS))) == ([], [])
+# ---- kinds that users define
+
+DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+WIDGETS, WIDGET = "/apis/example.com/v1/namespaces/default/widgets", {"apiVersion": "example.com/v1", "kind": "Widget"}
+VERSION = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+
+
+def define(world: World) -> None:
+    spec = {"group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"}}
+    world.create("widgets.example.com", DEFINITIONS, spec=spec | {"versions": [VERSION]})
+
+
+def widgets() -> World:
+    """A Widget owns a ConfigMap, and a Widget that has a finalizer."""
+    world = World(garbage_collector(NO_BUGS), resource_quota(DEFAULT))
+    define(world)
+    owned = owned_by(WIDGET | _named(world.create("owner", WIDGETS, **WIDGET)) | {"blockOwnerDeletion": True})
+    world.create("child", metadata=owned)
+    world.create("part", WIDGETS, metadata=owned | {"finalizers": ["example.com/hold"]}, **WIDGET)
+    world.settle()
+    return world
+
+
+def release(world: World) -> None:
+    world.do("PATCH", f"{WIDGETS}/part", {"metadata": {"finalizers": None}}, **{"content-type": "application/merge-patch+json"})
+
+
+@pytest.mark.parametrize(
+    ("policy", "held", "left", "maps"),
+    [("Background", ["part"], [], []), ("Foreground", ["owner", "part"], [], []), ("Orphan", ["part"], ["part"], ["child"])],
+)
+def test_custom_kinds_are_treated_at_once(policy: str, held: list[str], left: list[str], maps: list[str]) -> None:
+    world = widgets()
+    world.do("DELETE", f"{WIDGETS}/owner", {"propagationPolicy": policy})
+    assert (names(world.get(WIDGETS)), names(world.get(MAPS))) == (held, maps)
+    release(world)
+    assert (names(world.get(WIDGETS)), names(world.get(MAPS))) == (left, maps)
+
+
+def test_dependents_go_with_the_definition_of_their_owners() -> None:
+    world = widgets()
+    release(world)
+    world.create("of-both", metadata=owned_by(*[WIDGET | _named(each) for each in world.get(WIDGETS)["items"]]))
+    world.settle()
+    world.do("DELETE", f"{DEFINITIONS}/widgets.example.com")
+    world.pass_time(1)
+    assert not names(world.get(MAPS))
+    define(world)
+    world.create("again", WIDGETS, metadata=owned_by(GHOST), **WIDGET)
+    world.settle()
+    assert not names(world.get(WIDGETS))
+
+
+@pytest.mark.parametrize("others", [[], [VERSION | {"name": "v2", "storage": False}]])
+def test_owners_whose_version_is_not_served_any_more_keep_their_dependents(others: list[Any]) -> None:
+    world = widgets()
+    world.patch(f"{DEFINITIONS}/widgets.example.com", {"spec": {"versions": [VERSION | {"served": False}, *others]}})
+    world.pass_time(60)
+    assert names(world.get(MAPS)) == ["child"]
+
+
+def test_a_kind_that_cannot_be_watched_stops_no_other() -> None:
+    world = widgets()
+    handle = world.server.handle
+    world.server.handle = lambda request: Response(500, {}) if request.path.endswith("v1/widgets") else handle(request)
+    world.restart()
+    world.create("lost", metadata=owned_by(GHOST))
+    world.create("lost", WIDGETS, metadata=owned_by(GHOST), **WIDGET)
+    world.pass_time(31)
+    assert (names(world.get(WIDGETS)), names(world.get(MAPS))) == (["lost", "owner", "part"], ["child"])
+    world.server.handle = handle
+    world.pass_time(31)
+    world.settle()
+    assert names(world.get(WIDGETS)) == ["owner", "part"]
+
+
+def test_quotas_count_custom_kinds() -> None:
+    world, quotas, name = widgets(), "/api/v1/namespaces/default/resourcequotas", "count/widgets.example.com"
+    world.create("few", quotas, spec={"hard": {name: "5"}})
+    world.settle()
+    assert world.get(f"{quotas}/few")["status"]["used"] == {name: "2"}
+    world.do("DELETE", f"{WIDGETS}/owner")
+    assert world.get(f"{quotas}/few")["status"]["used"] == {name: "1"}
