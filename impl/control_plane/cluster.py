@@ -189,6 +189,7 @@ class Cluster:
             allocate_node_cidrs=flags.allocate_node_cidrs,
             cluster_cidr=POD_ADDRESSES,
         )
+        has_rbac = self.options.access.authorization == "RBAC"
         servers = [each.name for each in self.servers] if flags.is_balanced else [self.servers[number].name]
         return [
             Elected(
@@ -201,7 +202,9 @@ class Cluster:
                 self._election(number),
                 each.period_s,
             )
-            for each in master(self.cloud, choose, flags.scheduler, self.options.bugs, controllers, times.patience)
+            for each in master(
+                self.cloud, choose, flags.scheduler, self.options.bugs, controllers, times.patience, has_rbac=has_rbac
+            )
             if each.lease not in self.options.without
         ]
 

@@ -16,6 +16,7 @@ from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
 from kubeproof.impl.controllers import Options as ControllerOptions
 from kubeproof.impl.controllers import controllers
+from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
@@ -58,6 +59,7 @@ def master(
     patience: Patience = PATIENCE,
     *,
     is_complete: bool = False,
+    has_rbac: bool = False,
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
@@ -65,6 +67,8 @@ def master(
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
     of_cluster = controllers(options, bugs.controllers)
+    if is_complete or has_rbac:
+        of_cluster += (ROLE_AGGREGATION,)
     if is_complete:
         in_cloud += provisioner(cloud)
     return (
