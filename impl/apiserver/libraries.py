@@ -15,6 +15,9 @@ class Match(Protocol):
     def group(self) -> str:
         """Return that part."""
 
+    def end(self) -> int:
+        """Return the position behind it."""
+
 
 class Pattern(Protocol):
     """A regular expression in Go's syntax. Matching takes linear time."""
