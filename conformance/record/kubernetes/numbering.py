@@ -58,11 +58,14 @@ class Numbering:
                 shown[name] = self._version(each, is_state=is_state)
             elif name == "object" and value.get("type") == "BOOKMARK":
                 shown[name] = self.of(each, is_state=True)
-            elif name in ("nodePort", "healthCheckNodePort") and str(each) not in self._asked and each <= NODE_PORT_MAX:
+            elif name in ("nodePort", "healthCheckNodePort") and self._is_chosen_port(each):
                 shown[name] = self._number("port", str(each))
             else:
                 shown[name] = self.of(each)
         return shown
+
+    def _is_chosen_port(self, value: Any) -> bool:
+        return isinstance(value, int) and value <= NODE_PORT_MAX and str(value) not in self._asked
 
     def _number(self, sort: str, choice: str) -> str:
         known = self._numbers.setdefault(sort, {})
@@ -87,12 +90,15 @@ class Numbering:
 
     def _note_name(self, metadata: Object) -> None:
         """Note a name that the server has made of `generateName`."""
-        prefix, name = (metadata.get("generateName") or "")[:PREFIX_MAX], metadata.get("name") or ""
+        prefix, name = str(metadata.get("generateName") or "")[:PREFIX_MAX], str(metadata.get("name") or "")
         if prefix and name not in self._names and re.fullmatch(f"{re.escape(prefix)}[{GENERATED}]{{5}}", name):
             self._names[name] = prefix + self._number("suffix", name.removeprefix(prefix))
 
 
 def _is_collection(value: Object) -> bool:
+    """Whether it is a list or a table. A custom object may look like one, but it has a name."""
+    if isinstance(metadata := value.get("metadata"), dict) and "name" in metadata:
+        return False
     return "items" in value or value.get("kind") == "Table" or str(value.get("kind", "")).endswith("List")
 
 
@@ -119,4 +125,5 @@ def _versions(value: Any) -> Iterator[int]:
 def _addresses(value: Any) -> Iterator[str]:
     """The addresses of all services that the server may have chosen."""
     for each in _parts(value):
-        yield from (text for text in (each.get("clusterIP"), *(each.get("clusterIPs") or ())) if ADDRESS.fullmatch(text or ""))
+        several = each["clusterIPs"] if isinstance(each.get("clusterIPs"), list) else ()
+        yield from (text for text in (each.get("clusterIP"), *several) if isinstance(text, str) and ADDRESS.fullmatch(text))

@@ -30,6 +30,7 @@ KINDS = {
     "TokenRequest", "TokenReview", "SelfSubjectReview", "SelfSubjectAccessReview", "SelfSubjectRulesReview",
     "SubjectAccessReview", "LocalSubjectAccessReview",
 }  # fmt: skip
+PARTS = {"Table": {"rows"}, "APIGroupList": {"groups"}, "APIResourceList": {"resources"}, "APIGroupDiscoveryList": {"items"}}
 STREAMS = {"log", "exec", "attach", "portforward", "proxy"}
 
 
@@ -49,8 +50,18 @@ def _text(text: str) -> str:
     return "<microtime>" if time[2] else "<time>"
 
 
+def _meta_kind(value: Object) -> str:
+    """The kind of an object that the API server itself makes, such as Status or Table; "" for all others.
+
+    Users may give their kinds the same names, and their schemas a property `kind`.
+    """
+    kind, version = value.get("kind"), str(value.get("apiVersion", "v1"))
+    is_own = version == "v1" or version.startswith(("meta.k8s.io/", "apidiscovery.k8s.io/"))
+    return kind if is_own and isinstance(kind, str) and value.keys() >= PARTS.get(kind, set()) else ""
+
+
 def _object(value: Object) -> Object:
-    kind = value.get("kind")
+    kind = _meta_kind(value)
     if kind in _DISCOVERY:
         value = _DISCOVERY[kind](value)
     left_out = {"managedFields"} | ({"message"} if kind == "Status" else set()) | (BUILD if "gitVersion" in value else set())
@@ -62,10 +73,10 @@ def _object(value: Object) -> Object:
 
 
 def _field(name: str, value: Any) -> Any:
-    if name == "causes" and isinstance(value, list):
-        causes = {(cause.get("field", ""), cause.get("reason", "")) for cause in value}
+    if name == "causes" and _are_objects(value):
+        causes = {(str(cause.get("field", "")), str(cause.get("reason", ""))) for cause in value}
         return [{"field": field, "reason": reason} for field, reason in sorted(causes)]
-    if name == "columnDefinitions" and isinstance(value, list):
+    if name == "columnDefinitions" and _are_objects(value):
         return [{field: each for field, each in column.items() if field != "description"} for column in value]
     if name == "metadata" and isinstance(value, dict) and value.get("continue"):
         return normal_form(value | {"continue": "<continue>"})
@@ -74,11 +85,16 @@ def _field(name: str, value: Any) -> Any:
     return normal_form(value)
 
 
+def _are_objects(value: Any) -> bool:
+    return isinstance(value, list) and all(isinstance(each, dict) for each in value)
+
+
 def _is_plain_bookmark(value: Any) -> bool:
     """Whether it is an event that only shows a version, which servers send when they like."""
-    if not isinstance(value, dict) or value.get("type") != "BOOKMARK" or "object" not in value:
+    if not isinstance(value, dict) or value.get("type") != "BOOKMARK" or not isinstance(value.get("object"), dict):
         return False
-    return INITIAL_EVENTS_END not in (value["object"]["metadata"].get("annotations") or {})
+    metadata = value["object"].get("metadata")
+    return isinstance(metadata, dict) and INITIAL_EVENTS_END not in str(metadata.get("annotations"))
 
 
 # ---- discovery: other groups and kinds differ from server to server
