@@ -13,7 +13,7 @@ from kubeproof.impl.apiserver.tables import INCLUDED, table
 from kubeproof.impl.apiserver.watch import Event
 
 MEDIA_TYPES = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")
-META = "meta.k8s.io/v1"
+META_VERSIONS = ("v1", "v1beta1")
 WHOLE, METADATA, TABLE = "", "PartialObjectMetadata", "Table"
 
 
@@ -24,6 +24,8 @@ class Representation(NamedTuple):
     kind: Kind
     now: str
     include: str
+    api_version: str
+    """That of tables and of partial objects."""
 
 
 @lru_cache(maxsize=100)
@@ -41,15 +43,24 @@ def wanted(request: Request, kind: Kind, now: str, verb: str = "") -> Representa
     """The representation that a request wants most. Raises ApiError if it accepts none that there is."""
     for given in accepted(request.headers.get("accept", "")):
         form = given.get("as", WHOLE).removesuffix("List")
-        if form == WHOLE or (form in (METADATA, TABLE) and (given.get("g"), given.get("v")) == ("meta.k8s.io", "v1")):
+        if form == WHOLE or (form in (METADATA, TABLE) and given.get("g") == "meta.k8s.io" and given.get("v") in META_VERSIONS):
             if form == METADATA and verb in ("get", "list") and (given["as"] == METADATA) != (verb == "get"):
                 raise ApiError(406, "NotAcceptable", f"you requested {given['as']}, which does not fit a {verb} request")
             include = request.query.get("includeObject") or "Metadata"
             if form == TABLE and include not in INCLUDED:
                 raise bad_request(f"unrecognized includeObject value: {include!r}")
-            return Representation(form, kind, now, include)
-    message = f"only the following media types are accepted: {', '.join(MEDIA_TYPES)}"
-    raise ApiError(406, "NotAcceptable", message)
+            return Representation(form, kind, now, include, f"meta.k8s.io/{given.get('v', 'v1')}")
+    raise _not_acceptable()
+
+
+def require_no_table(request: Request) -> None:
+    """Raise ApiError if a request accepts only tables, for kinds that have none."""
+    if all(given.get("as") == TABLE for given in accepted(request.headers.get("accept", ""))):
+        raise _not_acceptable()
+
+
+def _not_acceptable() -> ApiError:
+    return ApiError(406, "NotAcceptable", f"only the following media types are accepted: {', '.join(MEDIA_TYPES)}")
 
 
 def shown(value: Object, wanted: Representation, *, has_columns: bool = True) -> Object:
@@ -60,17 +71,19 @@ def shown(value: Object, wanted: Representation, *, has_columns: bool = True) ->
         return wanted.kind.strategy.served(value)
     if wanted.form == TABLE:
         version = {"resourceVersion": value["metadata"].get("resourceVersion", "")}
-        return table(wanted.kind, [value], version, wanted.now, wanted.include, has_columns=has_columns)
-    return {"kind": METADATA, "apiVersion": META, "metadata": value["metadata"]}
+        return table(
+            wanted.kind, [value], version, wanted.now, wanted.include, has_columns=has_columns, api_version=wanted.api_version
+        )
+    return {"kind": METADATA, "apiVersion": wanted.api_version, "metadata": value["metadata"]}
 
 
 def shown_list(kind: Kind, items: tuple[Object, ...], metadata: Object, wanted: Representation) -> Object:
     """A list as the client wants to see it. Items of built-in kinds have no kind of their own."""
     if wanted.form == TABLE:
-        return table(kind, items, metadata, wanted.now, wanted.include)
+        return table(kind, items, metadata, wanted.now, wanted.include, api_version=wanted.api_version)
     if wanted.form == METADATA:
         partial = [shown(item, wanted) for item in items]
-        return {"kind": f"{METADATA}List", "apiVersion": META, "metadata": metadata, "items": partial or None}
+        return {"kind": f"{METADATA}List", "apiVersion": wanted.api_version, "metadata": metadata, "items": partial or None}
     plain = [kind.strategy.served(item) for item in items]
     if kind.strategy.is_custom:
         metadata = {"continue": "", **metadata}

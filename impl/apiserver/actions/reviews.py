@@ -13,6 +13,7 @@ from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, invali
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.reviews import AUTHORIZATION
+from kubeproof.impl.apiserver.representation import require_no_table
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN, User
@@ -22,6 +23,7 @@ def review(_admission: Admission, target: Target, request: Request, context: Con
     """Answer a request to a collection of reviews."""
     if request.method != "POST" or not target.is_collection:
         raise method_not_allowed()
+    require_no_table(request)
     value = object_of(request, target, context)
     yield from ANSWERS[target.kind.name](value, context)
     return 201, value

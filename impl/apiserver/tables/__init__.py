@@ -43,7 +43,14 @@ LAYOUTS: dict[tuple[str, str], Layout] = {
 
 
 def table(
-    kind: Kind, items: Iterable[Object], metadata: Object, now: str, include: str = "Metadata", *, has_columns: bool = True
+    kind: Kind,
+    items: Iterable[Object],
+    metadata: Object,
+    now: str,
+    include: str = "Metadata",
+    *,
+    has_columns: bool = True,
+    api_version: str = API_VERSION,
 ) -> Object:
     """A table with a row for each object, of which it includes one of INCLUDED.
 
@@ -55,10 +62,10 @@ def table(
     for item in map(strategy.served, items) if strategy.is_custom else items:
         cells = {"cells": [column.cell(item, now) for column in layout]}
         conditions = {"conditions": [pods.CONDITIONS[phase]]} if (phase := _ended(kind, item)) else {}
-        rows.append(cells | conditions | {"object": _included(item, include)})
+        rows.append(cells | conditions | {"object": _included(item, include, api_version)})
     return {
         "kind": "Table",
-        "apiVersion": API_VERSION,
+        "apiVersion": api_version,
         "metadata": metadata,
         "columnDefinitions": [column.definition() for column in layout] if has_columns else None,
         "rows": None if layout is OTHERS and not rows else rows,
@@ -71,9 +78,9 @@ def _ended(kind: Kind, item: Object) -> str | None:
     return phase if phase in pods.CONDITIONS else None
 
 
-def _included(item: Object, include: str) -> Object | None:
+def _included(item: Object, include: str, api_version: str) -> Object | None:
     if include == "Object":
         return item
     if include == "Metadata":
-        return {"kind": "PartialObjectMetadata", "apiVersion": API_VERSION, "metadata": item["metadata"]}
+        return {"kind": "PartialObjectMetadata", "apiVersion": api_version, "metadata": item["metadata"]}
     return None
