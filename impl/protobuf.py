@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterator
 
 VARINT, FIXED64, DATA, FIXED32 = 0, 1, 2, 5
@@ -67,6 +68,11 @@ def write_field(number: int, value: int | bytes) -> bytes:
     if isinstance(value, int):
         return _varint(number << 3 | VARINT) + _varint(value & 2**64 - 1)
     return _varint(number << 3 | DATA) + _varint(len(value)) + value
+
+
+def write_double(number: int, value: float) -> bytes:
+    """A field with a floating-point number."""
+    return _varint(number << 3 | FIXED64) + struct.pack("<d", value)
 
 
 def _varint(value: int) -> bytes:

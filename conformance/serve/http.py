@@ -41,23 +41,26 @@ async def until_closed(receive: Receive) -> None:
         pass
 
 
-def encoded(value: Any) -> bytes:
+def encoded(value: Any, *, is_sorted: bool = False) -> bytes:
     """An object as JSON."""
     try:
-        return msgspec.json.encode(value)
+        return msgspec.json.encode(value, order="sorted" if is_sorted else None)
     except UnicodeEncodeError:  # half a character, as JSON can have it
-        return json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode("utf-8", "surrogatepass")
+        return json.dumps(value, separators=(",", ":"), ensure_ascii=False, sort_keys=is_sorted).encode("utf-8", "surrogatepass")
 
 
 async def send_response(send: Send, response: Response, accept: str) -> None:
-    """Send a response whose body is an object, a text or nothing. Objects are YAML if the client wants that most."""
+    """Send a response whose body is an object, a text, bytes or nothing. Objects are YAML if the client wants that most."""
     media_type, body = "", b""
-    if isinstance(response.body, str):
+    if isinstance(response.body, bytes):
+        media_type, body = "application/octet-stream", response.body
+    elif isinstance(response.body, str):
         media_type, body = "text/plain; charset=utf-8", response.body.encode()
     elif response.body is not None and accept.startswith(YAML):
         media_type, body = YAML, yaml.safe_dump(response.body, sort_keys=False, allow_unicode=True).encode()
     elif response.body is not None:
-        media_type, body = JSON, encoded(response.body) + b"\n"
+        # Go compares managedFields and other raw JSON as bytes. What lists and watches read from the store is sorted already.
+        media_type, body = JSON, encoded(response.body, is_sorted="items" not in response.body) + b"\n"
     if media_type:
         response = response._replace(headers={"Content-Length": str(len(body)), **response.headers})
     await send_head(send, response, media_type)

@@ -47,7 +47,9 @@ class Recording:
     def response(self, number: int, response: Response) -> None:
         """The response to a request."""
         if self._writer:
-            body = b"" if response.body is None or isinstance(response.body, Watch) else msgspec.json.encode(response.body)
+            body = (
+                b"" if response.body is None or isinstance(response.body, Watch | bytes) else msgspec.json.encode(response.body)
+            )
             args = ResponseArgs(number=number, code=response.code, body=Raw(body) if 0 < len(body) <= BODY_MAX else UNSET)
             self._writer.write(run_events.Response(actor=SERVER, time_ms=self._time_ms(), args=args))
 

@@ -26,8 +26,15 @@ VERSION = {
     "minCompatibilityMajor": "1",
     "minCompatibilityMinor": "35",
     "gitVersion": "v1.36.3",
+    "gitCommit": "",
+    "gitTreeState": "",
+    "buildDate": "1970-01-01T00:00:00Z",
+    "goVersion": "",
+    "compiler": "kubeproof",
+    "platform": "linux/amd64",
 }
-"""The Kubernetes that the server answers like."""
+"""The Kubernetes that the server answers like. Generated clients require the fields about its build, too."""
+OPENAPI_PROTOBUF = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 HEALTH = frozenset(f"/{probe}{check}" for probe in ("healthz", "livez", "readyz") for check in ("", "/etcd", "/log", "/ping"))
 ORDER = (
     *(
@@ -117,6 +124,10 @@ class Discovery:
                 return Response(200, self._resources(group, version))
             case ["version"]:
                 return Response(200, VERSION)
+            case ["openapi", "v2"] if OPENAPI_PROTOBUF in request.headers.get("accept", "").replace("@", "."):
+                return _tagged(self._openapi.v2_protobuf, request, OPENAPI_PROTOBUF)
+            case ["openapi", "v2"]:
+                return _tagged(self._openapi.v2_json, request)
             case ["openapi", "v3", *rest]:
                 described = self._openapi.at("/".join(rest))
                 return _tagged(described, request) if described else None
@@ -155,9 +166,10 @@ def _age(version: str) -> tuple[int, int, int, str]:
     return STAGES.index(stage), -int(major), -int(minor or 0), version
 
 
-def _tagged(body: Object, request: Request, media_type: str = "application/json") -> Response:
+def _tagged(body: Object | bytes, request: Request, media_type: str = "application/json") -> Response:
     """A response that a client need not read again: it sends back the tag of what it has."""
-    tag = f'"{sha256(json.dumps(body, sort_keys=True).encode()).hexdigest().upper()}"'
+    data = body if isinstance(body, bytes) else json.dumps(body, sort_keys=True).encode()
+    tag = f'"{sha256(data).hexdigest().upper()}"'
     headers = {"ETag": tag, "Vary": "Accept"}
     if request.headers.get("if-none-match") == tag:
         return Response(304, None, headers=headers)

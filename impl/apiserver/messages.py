@@ -31,7 +31,7 @@ class Request(NamedTuple):
 
 
 class Response(NamedTuple):
-    """`body` is an object to be written as JSON, a text, or the Watch that a client has opened (watch.py).
+    """`body` is an object to be written as JSON, a text, bytes of the type in `headers`, or an open Watch (watch.py).
 
     Objects in lists may be shared: do not change them. `awaited_version` is not 0 if the server has not seen the version that
     the client wants. The real server waits for it for 3 seconds: whoever has a clock repeats the request when it may be there.

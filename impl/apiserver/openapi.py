@@ -9,14 +9,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from functools import cached_property
+from functools import cache, cached_property
 from hashlib import sha256
 
+from kubeproof.impl.apiserver.custom.published import published
+from kubeproof.impl.apiserver.openapi_protobuf import as_protobuf
 from kubeproof.impl.apiserver.openapi_schemas import PREFIX, Schema, common_fields, components, name_of
+from kubeproof.impl.apiserver.openapi_v2 import swagger
 from kubeproof.impl.apiserver.schema import type_named, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
-METADATA = "meta.v1.ObjectMeta"
+METADATA = ("meta.v1.ObjectMeta", "meta.v1.ListMeta")
 JSON = "application/json"
 PATCHES = (
     "application/apply-patch+yaml",
@@ -35,34 +38,60 @@ class Documents:
 
     def __init__(self, groups: Mapping[str, Mapping[str, Iterable[Kind]]]) -> None:
         self._kinds = {
-            f"apis/{group}/{version}" if group else f"api/{version}": kinds
+            f"apis/{group}/{version}" if group else f"api/{version}": [*kinds]
             for group, versions in groups.items()
             for version, kinds in versions.items()
         }
 
     def at(self, path: str) -> Object | None:
         """The document at a path below /openapi/v3, or the index of all. None if there is none."""
-        return self._documents.get(path) if path else {"paths": self._index}
+        if not path:
+            return {"paths": self._index}
+        return _document(path, self._kinds[path]) if path in self._kinds else None
 
     @cached_property
-    def _documents(self) -> dict[str, Object]:
-        return {path: _document(path, [*kinds]) for path, kinds in self._kinds.items()}
+    def v2_json(self) -> bytes:
+        """The document at /openapi/v2. Only its bytes are kept: as objects, it takes much memory."""
+        return json.dumps(self._v2(), separators=(",", ":")).encode()
+
+    @cached_property
+    def v2_protobuf(self) -> bytes:
+        """The document at /openapi/v2, in protobuf."""
+        return as_protobuf(self._v2())
+
+    def _v2(self) -> Object:
+        return swagger(_document(path, kinds, is_v2=True) for path, kinds in self._kinds.items())
 
     @cached_property
     def _index(self) -> Object:
         """Clients keep a document as long as its address is the same."""
-        hashes = {path: sha256(json.dumps(each).encode()).hexdigest().upper() for path, each in self._documents.items()}
-        return {path: {"serverRelativeURL": f"/openapi/v3/{path}?hash={value}"} for path, value in hashes.items()}
+        return {
+            path: {"serverRelativeURL": f"/openapi/v3/{path}?hash={_hash(path, kinds)}"} for path, kinds in self._kinds.items()
+        }
 
 
-def _document(path: str, kinds: list[Kind]) -> Object:
+def _hash(path: str, kinds: list[Kind]) -> str:
+    return _hash_of_built_in(path, tuple(kinds)) if not any(kind.strategy.is_custom for kind in kinds) else _digest(path, kinds)
+
+
+def _digest(path: str, kinds: Iterable[Kind]) -> str:
+    return sha256(json.dumps(_document(path, [*kinds])).encode()).hexdigest().upper()
+
+
+_hash_of_built_in = cache(_digest)
+"""kubectl reads the index after each new definition, which leaves these documents as they are."""
+
+
+def _document(path: str, kinds: list[Kind], *, is_v2: bool = False) -> Object:
     types = [(kind, type_of(kind.api_version, kind.name)) for kind in kinds]
-    schemas = components(type_ or type_named(METADATA) for _, type_ in types)
+    schemas = components(each for _, type_ in types for each in ([type_] if type_ else map(type_named, METADATA)))
     addresses: Object = {}
     for kind, type_ in types:
-        name = name_of(type_) if type_ else _custom_name(kind)
-        named = {"x-kubernetes-group-version-kind": [_names(kind)]}
-        schemas[name] = (schemas[name] if type_ else _custom_schema(kind)) | named
+        name = name_of(type_) if type_ else _custom_name(kind, kind.name)
+        schema = schemas[name] if type_ else published(kind, is_v2=is_v2)
+        schemas[name] = schema | {"x-kubernetes-group-version-kind": [_names(kind)]}
+        if not type_:
+            schemas[_custom_name(kind, kind.list_name)] = _custom_list(kind, name)
         collection = f"/{path}/{'namespaces/{namespace}/' if kind.namespaced else ''}{kind.plural}"
         is_stored = "" not in kind.strategy.actions
         addresses[collection] = _operations(kind, name, COLLECTION if is_stored else {"post": "post"})
@@ -100,11 +129,19 @@ def _names(kind: Kind) -> dict[str, str]:
 # ---- kinds that are not built in
 
 
-def _custom_name(kind: Kind) -> str:
-    return ".".join([*reversed(kind.group.split(".")), kind.version, kind.name])
+def _custom_name(kind: Kind, name: str) -> str:
+    return ".".join([*reversed(kind.group.split(".")), kind.version, name])
 
 
-def _custom_schema(kind: Kind) -> Schema:
-    """The schema of the definition, with the fields that every object has."""
-    schema = kind.strategy.schema or {}
-    return {"type": "object"} | schema | {"properties": schema.get("properties", {}) | common_fields()}
+def _custom_list(kind: Kind, schema: str) -> Schema:
+    own = {
+        "items": {"type": "array", "items": {"$ref": PREFIX + schema}},
+        "metadata": {"$ref": PREFIX + name_of(type_named("meta.v1.ListMeta"))},
+    }
+    return {
+        "description": f"{kind.list_name} is a list of {kind.name}",
+        "type": "object",
+        "required": ["items"],
+        "properties": common_fields() | own,
+        "x-kubernetes-group-version-kind": [_names(kind) | {"kind": kind.list_name}],
+    }
