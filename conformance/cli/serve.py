@@ -2,25 +2,33 @@
 
 from __future__ import annotations
 
+import gc
+import os
 import resource
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
 from random import Random
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.results import check_lines, printable
 from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import exit_code
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
+    from kubeproof.conformance.serve.server import Options
     from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
     from kubeproof.impl.apiserver.access import Authorization
+    from kubeproof.impl.node.stand_in import Rule
 
 NODES_MAX = 250
 """Each node has a number, which is a part of the addresses of its pods."""
@@ -56,6 +64,17 @@ def _address(_context: click.Context, _parameter: click.Parameter, value: str) -
         raise click.BadParameter(f"expected an IP address, got {value!r}") from None
 
 
+def _rules(_context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]) -> list[Rule]:
+    if not texts:
+        return []
+    from kubeproof.impl.node.stand_in import Rule
+
+    try:
+        return [*map(Rule.parse, texts)]
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
 @contextmanager
 def _extra_needed() -> Iterator[None]:
     """Name the extra if one of its packages is missing."""
@@ -67,7 +86,27 @@ def _extra_needed() -> Iterator[None]:
         raise click.ClickException(f"kubeproof serve needs the extra `server`: {how_to_get('server')}") from None
 
 
-@click.command()
+class _Serve(click.Command):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Run only what follows `--`: in `--apply *.yaml`, the second file is no command."""
+        after = len(args) - args.index("--") - 1 if "--" in args else 0
+        rest = super().parse_args(ctx, args)
+        if len(command := ctx.params.get("command") or ()) > after:
+            ctx.fail(f"Got unexpected extra argument ({printable(command[0])}): a command follows --, and --apply takes one path")
+        return rest
+
+
+@click.command(cls=_Serve)
+@click.argument("command", nargs=-1, metavar="[-- COMMAND...]")
+@click.option("--apply", "manifests", multiple=True, metavar="FILE|DIR", help="Apply these manifests at the start. Repeatable.")
+@click.option(
+    "--image",
+    "rules",
+    multiple=True,
+    metavar="PATTERN=BEHAVIOR",
+    callback=_rules,
+    help="How containers of matching images behave: fails, unready, slow, unpullable, ..., or KEY=VALUE. Repeatable.",
+)
 @click.option(
     "--nodes", type=click.IntRange(0, NODES_MAX), default=3, show_default=True, metavar="N", help="How many nodes run pods."
 )
@@ -78,9 +117,7 @@ def _extra_needed() -> Iterator[None]:
 @click.option(
     "--authorization",
     type=click.Choice(["AlwaysAllow", "RBAC"]),
-    default="AlwaysAllow",
-    show_default=True,
-    help="Whether roles and bindings decide what users and service accounts may do.",
+    help="Whether roles and bindings decide what users and service accounts may do. Default: AlwaysAllow; with COMMAND, RBAC.",
 )
 @click.option("--kubeconfig", metavar="FILE", help="Where to write the kubeconfig. Default: a temporary file.")
 @click.option(
@@ -110,10 +147,13 @@ def _extra_needed() -> Iterator[None]:
 @click.pass_context
 def serve(
     context: click.Context,
+    command: tuple[str, ...],
+    manifests: tuple[str, ...],
+    rules: list[Rule],
     nodes: int,
     api_only: bool,
     without: tuple[str, ...],
-    authorization: Authorization,
+    authorization: Authorization | None,
     kubeconfig: str | None,
     address: str,
     port: int,
@@ -134,16 +174,27 @@ def serve(
 ) -> int:
     """Serve a small cluster over HTTPS, for kubectl and other clients.
 
-    It prints one line when it is ready, and ends by Ctrl-C or SIGTERM. It needs the extra `server`.
+    It prints one line when it is ready, and ends by Ctrl-C or SIGTERM. It needs the extra `server`. No container runs.
+
+    With a COMMAND, it runs that with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the recorded Run, and exits with the
+    command's code.
 
     \b
     Examples:
       kubeproof serve                                 print the kubectl command to use
       kubeproof serve --kubeconfig config --data dir  keep the objects for the next time
+      kubeproof serve --apply crds -- go test ./...   run a test suite on a new cluster
       kubeproof serve --masters 3 --chaos pause       see what your operator does when its master stands still
       kubeproof serve --etcd                          print the etcdctl command to use
     """
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)
+    if command and data:
+        raise click.UsageError("--data has no meaning with a command, whose Run must start with an empty cluster")
+    if command and out and (out == "-" or (Path(out).exists() and not Path(out).is_file())):
+        raise click.UsageError("--out must be a regular file with a command, since the Run is checked afterwards")
+    if rules and api_only:
+        raise click.UsageError("--image has no meaning with --api-only")
+    authorization = authorization or ("RBAC" if command else "AlwaysAllow")
     _raise_limit_of_open_files()
     plan = None
     if masters:
@@ -158,19 +209,24 @@ def serve(
     if plan:
         _serve_masters(plan, without, address, port, kubeconfig, out, authorization)
         return 0
-    from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.schedule.configuration import configured
 
     with _extra_needed():
         from kubeproof.conformance.serve import components, server
+    from kubeproof.conformance.serve.manifests import read_manifests
+    from kubeproof.impl.node.stand_in import StandIn
 
     def ready(url: str, config: Path) -> None:
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
 
     with configured(config, plugins, Limits()) as configuration:
         options = server.Options(address, port, kubeconfig, data, out, authorization=authorization)
+        options = options._replace(manifests=read_manifests(manifests))
         if not api_only:
-            options = options._replace(components=partial(components.control_plane, nodes, Random(), configuration, without))
+            control_plane = partial(components.control_plane, nodes, Random(), configuration, without, rules=rules)
+            options = options._replace(components=control_plane, stand_in=StandIn(rules))
+        if command:
+            return _serve_command(options, command)
         server.serve(options, ready)
     return 0
 
@@ -191,11 +247,31 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
         name = str(parameter.name)
         if context.get_parameter_source(name) is not ParameterSource.COMMANDLINE:
             continue
-        if mode and name not in MEANINGS[mode]:
-            raise click.UsageError(f"{parameter.opts[0]} has no meaning with {mode}")
+        if mode and name not in MEANINGS[mode] and context.params[name] != ():
+            raise click.UsageError(f"{'a command' if name == 'command' else parameter.opts[0]} has no meaning with {mode}")
         needed = NEED.get(name, "")
         if needed and not (mode and mode in needed) and context.params["masters"] is None:
             raise click.UsageError(f"{parameter.opts[0]} needs {needed}")
+
+
+def _serve_command(options: Options, command: Sequence[str]) -> int:
+    """Run a command on a cluster, and check the Run. Returns the command's exit code, or that of the check if the former is 0."""
+    from kubeproof.conformance.check import check_file
+    from kubeproof.conformance.record.interruption import ended_by_signals
+    from kubeproof.conformance.serve.background import IN_CLUSTER, running
+    from kubeproof.conformance.serve.command import run_command
+    from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS
+
+    gc.set_threshold(*GARBAGE_THRESHOLDS)
+    with ended_by_signals(), TemporaryDirectory(prefix="kubeproof-") as folder:
+        with running(options, Path(options.out or Path(folder, "run.ndjson"))) as cluster:
+            inherited = {name: value for name, value in os.environ.items() if name not in IN_CLUSTER}
+            ended = run_command(command, inherited | cluster.environment)
+        if ended.was_interrupted:
+            return ended.code
+        result = check_file(str(cluster.run), None, Limits())
+    click.echo("\n".join(check_lines(result if options.out else replace(result, subject="the recorded Run"))), err=True)
+    return ended.code or exit_code([result.verdict])
 
 
 def _serve_masters(

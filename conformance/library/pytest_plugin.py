@@ -1,28 +1,37 @@
-"""The pytest plugin: judges what a test has recorded, and explains a violation in its failure.
+"""The pytest plugin: gives tests a cluster, judges what they have recorded, and explains a violation in their failure.
 
 def test_failover(kubeproof_recording):
     run_my_cluster(trace=kubeproof_recording)
 
 @pytest.mark.kubeproof("server-1.log", "server-2.log")
 def test_restart(tmp_path): ...
+
+@pytest.mark.kubeproof_cluster("config/crd")
+def test_operator(kubeproof_cluster): ...
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.serve.background import Cluster
+
 MARKER = "kubeproof(*paths, format_=None): judge these recordings after the test; relative paths are inside of tmp_path"
+CLUSTER_MARKER = "kubeproof_cluster(*apply, ...): arguments of kubeproof.serve; relative paths are inside of the root folder"
 FIXTURE = "kubeproof_recording"
 ABSENT = "kubeproof.absent"
 """A property of a test's report: the required properties that its recording does not have. Reports also cross processes."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker, and the check of required names."""
+    """Register the markers, and the check of required names."""
     config.addinivalue_line("markers", MARKER)
+    config.addinivalue_line("markers", CLUSTER_MARKER)
     config.pluginmanager.register(_RequiredNames())
 
 
@@ -30,6 +39,25 @@ def pytest_configure(config: pytest.Config) -> None:
 def kubeproof_recording(tmp_path: Path) -> Path:
     """The file for a recording, which is judged after the test."""
     return tmp_path / "recording.ndjson"
+
+
+@pytest.fixture
+def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
+    """A new cluster with RBAC in this process, to which KUBECONFIG points. Its Run is checked after the test."""
+    from kubeproof.conformance.library.served import serve
+    from kubeproof.conformance.run.verdict import InvalidInput
+    from kubeproof.conformance.serve.background import IN_CLUSTER
+
+    marker = request.node.get_closest_marker("kubeproof_cluster", pytest.mark.kubeproof_cluster.mark)
+    try:
+        with serve(*(request.config.rootpath / path for path in marker.args), **marker.kwargs) as cluster:
+            for name, value in cluster.environment.items():
+                monkeypatch.setenv(name, value)
+            for name in IN_CLUSTER:
+                monkeypatch.delenv(name, raising=False)
+            yield cluster
+    except (AssertionError, InvalidInput) as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)

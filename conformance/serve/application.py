@@ -8,6 +8,7 @@ from hmac import compare_digest
 from typing import Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
+from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver import impersonation
@@ -41,8 +42,8 @@ class Answers(Protocol):
 class Application:
     """Passes requests to a handler, and sends the events of watches as they happen."""
 
-    def __init__(self, handler: Answers, token: str) -> None:
-        self._handler = handler
+    def __init__(self, handler: Answers, token: str, streams: PodStreams | None = None) -> None:
+        self._handler, self._streams = handler, streams
         self._authorization = f"Bearer {token}".encode()
         self._open: set[asyncio.Event] = set()
         """One for each watch. It is set when there is something to do for the watch."""
@@ -62,6 +63,8 @@ class Application:
             body = await _json_body(receive, headers.get("content-type", ""))
             request = Request.to(scope["method"], url, headers, body)
             number, response = await self._handler.answer(request)
+            if self._streams and await self._streams.serve(request, response.code, scope, receive, send):
+                return
         except ApiError as error:
             await send_response(send, Response(error.code, error.status()), headers.get("accept", ""))
         except ConnectionError:
@@ -76,6 +79,8 @@ class Application:
     def stop(self) -> None:
         """End all watches."""
         self._is_stopping = True
+        if self._streams:
+            self._streams.is_stopping = True
         for each in self._open:
             each.set()
 

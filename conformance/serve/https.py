@@ -8,6 +8,7 @@ import signal
 import socket
 from collections.abc import Callable, Coroutine, Sequence
 from pathlib import Path
+from threading import Event
 from types import FrameType
 from typing import Any, Protocol
 
@@ -42,8 +43,9 @@ def serve_https(
     folder: Path,
     ready: Callable[[], None],
     beside: Beside,
+    until: Event | None = None,
 ) -> None:
-    """Serve until SIGTERM or Ctrl-C. Files are written to the folder."""
+    """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set. Files go to the folder."""
     certificate_file, key_file = folder / "certificate.pem", folder / "key.pem"
     certificate_file.write_bytes(identity.certificate)
     key_file.write_bytes(identity.key)
@@ -53,7 +55,8 @@ def serve_https(
         proxy_headers=False,
         ws="none",
         lifespan="off",
-        log_config=LOGGING,
+        log_config=None if until else LOGGING,  # the logging of a process that we are a guest in stays as it is
+        log_level="error",
         access_log=False,
         server_header=False,
         ssl_certfile=certificate_file,
@@ -61,7 +64,7 @@ def serve_https(
         timeout_keep_alive=IDLE_S,
         timeout_graceful_shutdown=CLOSING_S,
     )
-    server = _Server(config, ready, application.stop, beside)
+    server = _Server(config, ready, application.stop, beside, until)
     server.run([*listeners])
     if server.error:
         raise server.error
@@ -94,19 +97,23 @@ class _Server(uvicorn.Server):
         ready: Callable[[], None],
         stop: Callable[[], None],
         beside: Callable[[], Coroutine[None, None, None]],
+        until: Event | None,
     ) -> None:
         super().__init__(config)
-        self._ready, self._stop, self._beside = ready, stop, beside
+        self._ready, self._stop, self._beside, self._until = ready, stop, beside, until
         self.error: BaseException | None = None
         """An error in what runs beside the server, which ends it."""
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
-        if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # uvicorn itself handles the other two
+        if self._until is None and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # uvicorn handles the other two
             signal.signal(signal.SIGHUP, self.handle_exit)
         await super().startup(sockets)
         self._task = asyncio.create_task(self._beside())
         self._task.add_done_callback(self._ended)
         self._ready()
+
+    async def on_tick(self, counter: int) -> bool:
+        return await super().on_tick(counter) or (self._until is not None and self._until.is_set())
 
     def _ended(self, task: asyncio.Task[None]) -> None:
         if not task.cancelled():

@@ -1,8 +1,12 @@
-"""HTTP/1.1 with as few writes as possible: TLS makes a record of each, and the system a packet."""
+"""HTTP/1.1 with as few writes as possible: TLS makes a record of each, and the system a packet.
+
+A request to upgrade the connection has `take_over` in its scope.
+"""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from typing import Any, cast
 
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
@@ -10,14 +14,43 @@ from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 WAITING_MAX = 1 << 16
 """Bytes that are written at once without waiting for more."""
 
+TakeOver = Callable[[], tuple[asyncio.StreamReader, asyncio.Transport]]
+"""Ends HTTP on a connection, and returns its two directions."""
+
 
 class Protocol(HttpToolsProtocol):
     """Writes head, body and end of an answer together."""
+
+    _upgraded: asyncio.StreamReader | None = None
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         """Begin with a new connection."""
         super().connection_made(transport)
         self.transport = cast(asyncio.Transport, _Joining(transport, self.loop))
+
+    def on_headers_complete(self) -> None:
+        """Begin with a request."""
+        if self.parser.should_upgrade():
+            cast(dict[str, Any], self.scope)["take_over"] = self._take_over
+        super().on_headers_complete()
+
+    def data_received(self, data: bytes) -> None:
+        """Pass on what the client has sent."""
+        if self._upgraded is None:
+            super().data_received(data)
+        else:
+            self._upgraded.feed_data(data)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """End with the connection."""
+        if self._upgraded is not None:
+            self._upgraded.feed_eof()
+        super().connection_lost(exc)
+
+    def _take_over(self) -> tuple[asyncio.StreamReader, asyncio.Transport]:
+        self._upgraded = asyncio.StreamReader()
+        self.cycle.disconnected = True  # so uvicorn expects no response
+        return self._upgraded, self.transport
 
 
 class _Joining:

@@ -6,12 +6,13 @@ import asyncio
 import gc
 import tempfile
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 from secrets import randbits, token_urlsafe
+from threading import Event
 from typing import NamedTuple
 
 from kubeproof.conformance.record.interruption import ended_by_signals
@@ -21,6 +22,8 @@ from kubeproof.conformance.serve.credentials import NAME, certificate, write_kub
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
+from kubeproof.conformance.serve.manifests import Manifest, apply
+from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
@@ -28,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start
+from kubeproof.impl.node.stand_in import StandIn
 from kubeproof.impl.store import Server
 
 COMPACTION_S = 300
@@ -39,7 +43,8 @@ SEED_BITS = 53
 class Options(NamedTuple):
     """`port` 0 is any free one. Without `data` the store is in memory; without `out` nothing is recorded.
 
-    `components` returns what runs beside the API server, given the certificate that clients verify.
+    `components` returns what runs beside the API server, given the certificate that clients verify. `stand_in` responds to
+    `logs` and `exec`. `manifests` are applied before the server is ready.
     """
 
     address: str = "127.0.0.1"
@@ -49,12 +54,20 @@ class Options(NamedTuple):
     out: str | None = None
     components: Callable[[str], Iterable[Start]] = lambda _: ()
     authorization: Authorization = "AlwaysAllow"
+    stand_in: StandIn | None = None
+    manifests: Sequence[Manifest] = ()
 
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
     """Serve until SIGTERM or Ctrl-C. `ready` is called with the URL and the kubeconfig. Raises InvalidInput."""
     gc.set_threshold(*GARBAGE_THRESHOLDS)
-    with ended_by_signals(), ExitStack() as stack:
+    with ended_by_signals():
+        run(options, ready)
+
+
+def run(options: Options, ready: Callable[[str, Path], None], until: Event | None = None) -> None:
+    """Serve until a signal, or in another thread than the main one until an event is set. Raises InvalidInput."""
+    with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubeproof-")))
         listener = stack.enter_context(listen(options.address, options.port))
         journal = Journal(options.data) if options.data else None
@@ -79,12 +92,17 @@ def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
         components = Components(options.components(identity.certificate.decode()), handler, time.time)
         for _ in components.sync():
             pass
+        for manifest in options.manifests:
+            apply(manifest, lambda request: handler.handle(request)[1])
+            for _ in components.settle():
+                pass
         handler.require_intact()
 
         async def beside() -> None:
             await asyncio.gather(components.run(), _compact(handler, alone), handler.until_failure())
 
-        serve_https(Application(handler, token), [listener], identity, folder, lambda: ready(url, kubeconfig), beside)
+        application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
+        serve_https(application, [listener], identity, folder, lambda: ready(url, kubeconfig), beside, until)
 
 
 def _now() -> str:

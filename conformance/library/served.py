@@ -1,0 +1,60 @@
+"""`kubeproof.serve`: a cluster in this process, for tests."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from random import Random
+from typing import TYPE_CHECKING
+
+from kubeproof.conformance.cli.serve import NODES_MAX
+from kubeproof.conformance.library.functions import check
+from kubeproof.conformance.run.verdict import InvalidInput
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.serve.background import Cluster
+    from kubeproof.impl.apiserver.access import Authorization
+
+File = str | os.PathLike[str]
+
+
+@contextmanager
+def serve(
+    *apply: File,
+    images: Iterable[str] = (),
+    nodes: int = 3,
+    authorization: Authorization = "RBAC",
+    out: File | None = None,
+) -> Iterator[Cluster]:
+    """Run a cluster in a thread during a `with` block, with the manifests of some files and folders.
+
+    The arguments are those of `kubeproof serve`. After the block the recorded Run is checked: AssertionError says why it does not
+    hold. Raises InvalidInput. It needs the extra `server`.
+    """
+    from kubeproof.conformance.serve.background import running
+    from kubeproof.conformance.serve.components import control_plane
+    from kubeproof.conformance.serve.manifests import read_manifests
+    from kubeproof.conformance.serve.server import Options
+    from kubeproof.impl.node.stand_in import Rule, StandIn
+
+    if authorization not in ("RBAC", "AlwaysAllow"):
+        raise InvalidInput("authorization", None, f"expected RBAC or AlwaysAllow, got {authorization!r}")
+    if nodes not in range(NODES_MAX + 1):
+        raise InvalidInput("nodes", None, f"expected a number from 0 to {NODES_MAX}, got {nodes!r}")
+    try:
+        rules = [*map(Rule.parse, [images] if isinstance(images, str) else images)]
+    except ValueError as error:
+        raise InvalidInput("images", None, str(error)) from None
+    options = Options(
+        components=lambda root_ca: control_plane(nodes, Random(), root_ca=root_ca, rules=rules),
+        authorization=authorization,
+        stand_in=StandIn(rules),
+        manifests=read_manifests(map(os.fspath, apply)),
+    )
+    with tempfile.TemporaryDirectory(prefix="kubeproof-") as folder:
+        with running(options, Path(out or Path(folder, "run.ndjson"))) as cluster:
+            yield cluster
+        check(cluster.run).require()

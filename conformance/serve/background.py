@@ -1,0 +1,49 @@
+"""Runs a cluster in a thread, for as long as a test or a command needs it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from contextlib import contextmanager
+from pathlib import Path
+from threading import Event
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.serve.server import Options, run
+
+IN_CLUSTER = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
+"""With these variables, many clients in a pod, such as a CI job, prefer the cluster of that pod to the kubeconfig."""
+
+
+class Cluster(NamedTuple):
+    """A running cluster: the URL of its API server, the administrator's kubeconfig, and the Run that it records."""
+
+    url: str
+    kubeconfig: Path
+    run: Path
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """The variables with which clients and controller-runtime's envtest use this cluster."""
+        return {"KUBECONFIG": str(self.kubeconfig), "USE_EXISTING_CLUSTER": "true"}
+
+
+@contextmanager
+def running(options: Options, run_file: Path) -> Iterator[Cluster]:
+    """Serve during a block, and record a Run. Raises InvalidInput, also at the end if the server has failed meanwhile."""
+    stop, ready = Event(), Future[Cluster]()
+
+    def on_ready(url: str, kubeconfig: Path) -> None:
+        ready.set_result(Cluster(url, kubeconfig.absolute(), run_file))
+
+    with ThreadPoolExecutor(1, "kubeproof-serve") as thread:
+        try:
+            server = thread.submit(run, options._replace(out=str(run_file)), on_ready, stop)
+            either: list[Future[Any]] = [server, ready]
+            wait(either, return_when=FIRST_COMPLETED)
+            if not ready.done():
+                server.result()
+            yield ready.result()
+        finally:
+            stop.set()
+    server.result()

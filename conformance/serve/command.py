@@ -1,0 +1,78 @@
+"""Runs the command of `kubeproof serve -- COMMAND`, and leaves none of its processes behind."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from math import inf
+from types import FrameType
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput
+
+SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+GRACE_S = 10
+"""How long a command may clean up after a signal. The cluster is still there meanwhile."""
+POLL_S = 0.1
+
+
+class Ended(NamedTuple):
+    """The exit code of a command as a shell reports it, and whether this process was told to stop meanwhile."""
+
+    code: int
+    was_interrupted: bool
+
+
+def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended:
+    """Run a command, and pass signals on to it. Raises InvalidInput.
+
+    It gets its own process group, which is killed at the end. In the foreground of a terminal it stays in ours: only that
+    group may read from the terminal, which also sends Ctrl-C to all of it.
+    """
+    is_interactive = _is_in_foreground()
+    received: list[int] = []
+
+    def on_signal(number: int, _frame: FrameType | None) -> None:
+        if not (is_interactive and number == signal.SIGINT):
+            received.append(number)
+
+    handled = [number for number in SIGNALS if signal.getsignal(number) is not signal.SIG_IGN]
+    before = {number: signal.signal(number, on_signal) for number in handled}
+    try:
+        try:
+            process = subprocess.Popen(command, env=environment, process_group=None if is_interactive else 0)
+        except OSError as error:
+            raise InvalidInput(command[0], None, f"cannot run the command: {error.strerror}") from None
+        code = _wait(process, received, has_group=not is_interactive)
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+    return Ended(128 - code if code < 0 else code, bool(received) or code == -signal.SIGINT)
+
+
+def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: bool) -> int:
+    def send(number: int) -> None:
+        with suppress(ProcessLookupError, PermissionError):  # macOS refuses signals to a group of zombies
+            os.killpg(process.pid, number) if has_group else process.send_signal(number)
+
+    deadline, sent = inf, 0
+    while process.returncode is None and time.monotonic() < deadline:
+        for number in received[sent:]:
+            send(number)
+            deadline, sent = min(deadline, time.monotonic() + GRACE_S), sent + 1
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(POLL_S)
+    send(signal.SIGKILL)
+    return process.wait()
+
+
+def _is_in_foreground() -> bool:
+    try:
+        with open("/dev/tty", "rb", buffering=0) as terminal:
+            return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()
+    except OSError:
+        return False

@@ -1,0 +1,119 @@
+"""The kubelet's part of `logs` and `exec`. It begins when the API server has authorized and validated the request."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+from urllib.parse import parse_qs
+
+from kubeproof.conformance.serve.http import Receive, Send, send_head, until_closed
+from kubeproof.conformance.serve.remote_command import send_result
+from kubeproof.impl.apiserver.errors import ApiError, bad_request
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.node.stand_in import StandIn
+
+PATH = re.compile("(/api/v1/namespaces/[^/]+/pods/[^/]+)/(log|exec)")
+ACCEPTED = {"log": 200, "exec": 501}
+"""The codes with which the API server ends its part (impl/apiserver/actions/streams.py)."""
+POLL_S = 0.25
+
+
+class Container(NamedTuple):
+    """A container of a pod, with its specification and its status."""
+
+    pod: Object
+    spec: Object
+    status: Object
+
+    def __str__(self) -> str:
+        return f'container "{self.spec["name"]}" in pod "{self.pod["metadata"]["name"]}"'
+
+
+class PodStreams:
+    """Responds with the texts of a stand-in. `handle` reads from the API server."""
+
+    def __init__(self, stand_in: StandIn, handle: Callable[[Request], Response]) -> None:
+        self._stand_in, self._handle = stand_in, handle
+        self.is_stopping = False
+
+    async def serve(self, request: Request, code: int, scope: Mapping[str, Any], receive: Receive, send: Send) -> bool:
+        """Respond to a request to which the API server has responded with a code, if it is for a kubelet. Raises ApiError."""
+        found = PATH.fullmatch(request.path)
+        if not found or code != ACCEPTED[found[2]]:
+            return False
+        path, name = found[1], request.query.get("container", "")
+        container = self._container(path, name)
+        if container is None:
+            return False
+        if found[2] == "exec":
+            await self._execute(container, request.query, scope)
+            return True
+        text = self._logs(container, request.query)
+        await send_head(send, Response(200), "text/plain")
+        await send({"type": "http.response.body", "body": text, "more_body": True})
+        if _is_set(request.query, "follow") and not _is_set(request.query, "previous"):
+            closed = asyncio.ensure_future(until_closed(receive))
+            while not (self.is_stopping or closed.done()) and _is_running(self._container(path, name)):
+                await asyncio.wait([closed], timeout=POLL_S)
+            closed.cancel()
+        await send({"type": "http.response.body"})
+        return True
+
+    def _container(self, path: str, name: str) -> Container | None:
+        """The container of this name, or the only one. None if no kubelet has reported it."""
+        response = self._handle(Request("GET", path))
+        if response.code != 200:
+            return None
+        pod = response.body
+        name = name or pod["spec"]["containers"][0]["name"]
+        specs = (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
+        statuses = (*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ()))
+        pairs = ((spec, status) for spec in specs for status in statuses if spec["name"] == status["name"] == name)
+        return next((Container(pod, *pair) for pair in pairs), None)
+
+    def _logs(self, container: Container, query: Mapping[str, str]) -> bytes:
+        """The logs of the present or the previous run (kubelet.go, validateContainerLogStatus)."""
+        state, previous = container.status.get("state", {}), container.status.get("lastState", {}).get("terminated")
+        run = previous if _is_set(query, "previous") else state.get("running") or state.get("terminated") or previous
+        if run is None and _is_set(query, "previous"):
+            raise bad_request(f"previous terminated {container} not found")
+        if run is None:
+            reason = state.get("waiting", {}).get("reason", "")
+            reason = "trying and failing to pull image" if reason == "ImagePullBackOff" else reason
+            raise bad_request(f"{container} is waiting to start: {reason}")
+        prefix = f"{run.get('startedAt')} " if _is_set(query, "timestamps") else ""
+        lines = [prefix + line for line in self._stand_in.logs(container.pod, container.spec).splitlines(keepends=True)]
+        tail = _count(query, "tailLines")
+        text = "".join(lines if tail is None else lines[max(0, len(lines) - tail) :])
+        return text.encode(errors="replace")[: _count(query, "limitBytes")]
+
+    async def _execute(self, container: Container, query: Mapping[str, str], scope: Mapping[str, Any]) -> None:
+        if not _is_running(container):
+            raise ApiError(
+                500, "InternalError", f'unable to upgrade connection: container not found ("{container.spec["name"]}")'
+            )
+        command = parse_qs(scope["query_string"].decode("latin-1"), keep_blank_values=True).get("command", [])
+        flags = {name for name in ("stdin", "stdout", "stderr", "tty") if _is_set(query, name)}
+        headers: dict[str, str] = {}
+        for name, value in scope["headers"]:  # client-go repeats a header for each protocol that it offers
+            headers[name.decode("latin-1")] = f"{headers.get(name.decode('latin-1'), '')},{value.decode('latin-1')}".lstrip(",")
+        result = self._stand_in.execute(container.pod, container.spec, command)
+        await send_result(result, flags, headers, scope.get("take_over"))
+
+
+def _is_running(container: Container | None) -> bool:
+    return container is not None and "running" in container.status.get("state", {})
+
+
+def _is_set(query: Mapping[str, str], name: str) -> bool:
+    return query.get(name, "0").lower() not in ("0", "false")
+
+
+def _count(query: Mapping[str, str], name: str) -> int | None:
+    text = query.get(name)
+    if text is not None and not re.fullmatch("[0-9]{1,18}", text):
+        raise bad_request(f"{name}: expected a number that is not negative, got {text!r}")
+    return None if text is None else int(text)
