@@ -17,6 +17,13 @@ SOURCES = ("Object", "External", "Pods", "Resource", "ContainerResource")
 TARGETS = ("AverageValue", "Utilization", "Value")
 AVERAGE, UTILIZATION = "averageValue", "averageUtilization"
 SELECT_POLICIES = ("Disabled", "Max", "Min")
+ANNOTATIONS = {
+    ("spec", "metrics"): "autoscaling.alpha.kubernetes.io/metrics",
+    ("spec", "behavior"): "autoscaling.alpha.kubernetes.io/behavior",
+    ("status", "currentMetrics"): "autoscaling.alpha.kubernetes.io/current-metrics",
+    ("status", "conditions"): "autoscaling.alpha.kubernetes.io/conditions",
+}
+"""Where autoscaling/v1 has these fields. Other versions drop the annotations."""
 WINDOW_MAX, PERIOD_MAX = 3600, 1800
 
 
@@ -27,6 +34,8 @@ class HorizontalPodAutoscalerStrategy(Strategy):
 
     def default(self, value: Object) -> None:
         spec = value["spec"]
+        for name in ANNOTATIONS.values():
+            (value["metadata"].get("annotations") or {}).pop(name, None)
         fill(spec, minReplicas=1)
         if not spec.get("metrics"):
             target = {"type": "Utilization", UTILIZATION: 80}

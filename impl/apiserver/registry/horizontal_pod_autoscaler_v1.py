@@ -1,25 +1,24 @@
 """HorizontalPodAutoscaler in version autoscaling/v1 (kubernetes, pkg/apis/autoscaling/v1/conversion.go).
 
 This version has fields for the utilization of the CPU. Everything else is in annotations, so that clients which write back what
-they have read lose nothing. Kubernetes writes them in an older form, here they are as in autoscaling/v2.
+they have read lose nothing.
 """
 
 from __future__ import annotations
 
-import json
+from contextlib import suppress
 
-from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER, HorizontalPodAutoscalerStrategy
+from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import (
+    ANNOTATIONS,
+    HORIZONTAL_POD_AUTOSCALER,
+    HorizontalPodAutoscalerStrategy,
+)
+from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler_annotations import read, written
 from kubeproof.impl.apiserver.schema import NotDecodable, decode
 from kubeproof.impl.apiserver.strategy import Object
 
 CPU = {("spec", "metrics"): "targetCPUUtilizationPercentage", ("status", "currentMetrics"): "currentCPUUtilizationPercentage"}
 """The fields for the utilization of the CPU, and where autoscaling/v2 has it."""
-ANNOTATIONS = {
-    ("spec", "metrics"): "autoscaling.alpha.kubernetes.io/metrics",
-    ("spec", "behavior"): "autoscaling.alpha.kubernetes.io/behavior",
-    ("status", "currentMetrics"): "autoscaling.alpha.kubernetes.io/current-metrics",
-    ("status", "conditions"): "autoscaling.alpha.kubernetes.io/conditions",
-}
 
 
 class OldHorizontalPodAutoscalerStrategy(HorizontalPodAutoscalerStrategy):
@@ -32,18 +31,17 @@ class OldHorizontalPodAutoscalerStrategy(HorizontalPodAutoscalerStrategy):
         value = _copied(value)
         annotations = value["metadata"]["annotations"]
         for (part, field), name in ANNOTATIONS.items():
-            try:
-                value[part][field] = json.loads(annotations.pop(name, "null"))
-            except ValueError:
-                raise NotDecodable(f"metadata.annotations[{name}]: expected JSON") from None
+            with suppress(KeyError, ValueError, NotDecodable):  # Kubernetes ignores an annotation that it cannot read
+                found = read(field, annotations.pop(name))
+                _decoded({part: {field: found}})
+                value[part][field] = found
         for (part, field), name in CPU.items():
             utilization = value[part].pop(name, None)
-            if utilization is not None:
+            if utilization is not None and (part == "spec" or field not in value[part]):
                 target = {"type": "Utilization", "averageUtilization": utilization}
                 resource = {"name": "cpu", "target" if part == "spec" else "current": target}
-                value[part][field] = [*(value[part][field] or ()), {"type": "Resource", "resource": resource}]
-        api_version = HORIZONTAL_POD_AUTOSCALER.api_version
-        value, _ = decode(value | {"apiVersion": api_version}, api_version, HORIZONTAL_POD_AUTOSCALER.name)
+                value[part][field] = [*(value[part].get(field) or ()), {"type": "Resource", "resource": resource}]
+        value = _decoded(value)
         super().default(value)
         return value
 
@@ -53,14 +51,20 @@ class OldHorizontalPodAutoscalerStrategy(HorizontalPodAutoscalerStrategy):
             metrics = value[part].get(field) or []
             cpu = [each for each in metrics if _utilization(each) is not None]
             if cpu:
-                value[part][name] = _utilization(cpu[0])
+                value[part][name] = _utilization(cpu[0 if part == "spec" else -1])
+            if part == "spec":
                 value[part][field] = [each for each in metrics if each not in cpu]
         for (part, field), name in ANNOTATIONS.items():
             if found := value[part].pop(field, None):
-                value["metadata"]["annotations"][name] = json.dumps(found)
+                value["metadata"]["annotations"][name] = written(field, found)
         if not value["metadata"]["annotations"]:
             del value["metadata"]["annotations"]
         return value | {"apiVersion": "autoscaling/v1"}
+
+
+def _decoded(value: Object) -> Object:
+    api_version, kind = HORIZONTAL_POD_AUTOSCALER.api_version, HORIZONTAL_POD_AUTOSCALER.name
+    return decode(value | {"apiVersion": api_version}, api_version, kind)[0]
 
 
 def _copied(value: Object) -> Object:

@@ -35,8 +35,27 @@ def test_objects_of_the_old_version_have_defaults() -> None:
     assert client.get(f"{NEW}/a")["spec"]["metrics"] == [cpu(80)]
 
 
-def test_annotations_that_are_no_metrics_are_rejected() -> None:
+def test_annotations_that_are_no_metrics_are_ignored() -> None:
     client = Client()
-    for text in ("{", "7"):
-        metadata = {"name": "a", "annotations": {"autoscaling.alpha.kubernetes.io/metrics": text}}
-        assert client.send("POST", OLD, {"metadata": metadata, "spec": {"maxReplicas": 1}})[0] == 400
+    for number, text in enumerate(("{", "7", "[7]", '[{"type": 7}]', '[{"pods": {"targetAverageValue": "much"}}]')):
+        metadata = {"annotations": {"autoscaling.alpha.kubernetes.io/metrics": text}}
+        client.create(f"a{number}", OLD, metadata=metadata, spec={"scaleTargetRef": TARGET, "maxReplicas": 1})
+        assert client.get(f"{NEW}/a{number}")["spec"]["metrics"] == [cpu(80)]
+
+
+def test_annotations_have_the_old_form() -> None:
+    client, target = Client(), {"type": "AverageValue", "averageValue": "5"}
+    metric = {"type": "Object", "object": {"describedObject": TARGET, "metric": {"name": "hits"}, "target": target}}
+    behavior = {"scaleUp": {"policies": [{"type": "Pods", "value": 1, "periodSeconds": 9}]}}
+    new = client.create("a", NEW, spec={"scaleTargetRef": TARGET, "maxReplicas": 3, "metrics": [metric], "behavior": behavior})
+    old = client.get(f"{OLD}/a")
+    annotations = {name.partition("/")[2]: text for name, text in old["metadata"]["annotations"].items()}
+    assert annotations["metrics"] == (
+        '[{"type":"Object","object":{"target":{"kind":"Deployment","name":"web","apiVersion":"apps/v1"},'
+        '"metricName":"hits","targetValue":"0","averageValue":"5"}}]'
+    )
+    assert annotations["behavior"].startswith(
+        '{"ScaleUp":{"StabilizationWindowSeconds":0,"SelectPolicy":"Max","Policies":[{"Type":"Pods","Value":1,"PeriodSeconds":9}],'
+    )
+    assert client.send("PUT", f"{OLD}/a", old)[0] == 200
+    assert client.get(f"{NEW}/a")["spec"] == new["spec"]
