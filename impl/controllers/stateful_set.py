@@ -7,7 +7,8 @@ The pods are called NAME-0, NAME-1, ... A step goes through them in this order, 
 3. From the highest down to `partition`: delete a pod with an old template. The next step creates it anew.
 
 So a pod that never becomes ready stops everything, even its own replacement by a corrected template, until somebody deletes it.
-With `podManagementPolicy: Parallel` 1 and 2 wait for nothing, but 3 does.
+With `podManagementPolicy: Parallel` 1 and 2 wait for nothing, but 3 does. With `maxUnavailable`, 3 deletes several pods
+at once. Kubernetes 1.36 needs the feature gate MaxUnavailableStatefulSet for that; without the field it is as if that was off.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
 from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, phase, pod_of
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, forget, history_of, latest_revision, template_in
 from kubeproof.impl.controllers.template_hash import revision_hash
@@ -69,6 +71,11 @@ class Situation(NamedTuple):
         """Whether a pod is there to stay, and has been ready for long enough."""
         pod = self.pods.get(ordinal)
         return pod is not None and not is_deleted(pod) and self.is_available(pod)
+
+    def is_outdated(self, ordinal: int) -> bool:
+        """Whether a pod has an old template, and is not being deleted yet."""
+        pod = self.pods.get(ordinal)
+        return pod is not None and not is_deleted(pod) and labels_of(pod).get(REVISION_LABEL) != self.latest["metadata"]["name"]
 
     def is_available(self, pod: Object) -> bool:
         """Whether a pod has been ready for long enough."""
@@ -171,12 +178,18 @@ def _scale_down(view: View, situation: Situation) -> Work:
 
 
 def _replace_outdated(situation: Situation) -> Work:
-    """Delete the highest pod with an old template, when all above it are ready again."""
+    """Delete the highest pod with an old template, when all above it are ready again, or as many as may be unavailable."""
     limits = situation.stateful_set["spec"]["updateStrategy"].get("rollingUpdate") or {}
-    for ordinal in reversed(situation.ordinals[limits.get("partition", 0) :]):
-        pod = situation.pods.get(ordinal)
-        if pod is not None and not is_deleted(pod) and labels_of(pod).get(REVISION_LABEL) != situation.latest["metadata"]["name"]:
-            yield from _delete(pod)
+    ordinals = situation.ordinals[limits.get("partition", 0) :][::-1]
+    if "maxUnavailable" in limits:
+        allowed = max(1, pods_of_limit(limits["maxUnavailable"], len(situation.ordinals), rounds_up=False))
+        spare = allowed - sum(not situation.is_healthy(each) for each in situation.ordinals)
+        for ordinal in [*filter(situation.is_outdated, ordinals)][: max(0, spare)]:
+            yield from _delete(situation.pods[ordinal])
+        return
+    for ordinal in ordinals:
+        if situation.is_outdated(ordinal):
+            yield from _delete(situation.pods[ordinal])
             return
         if not situation.is_healthy(ordinal):
             return

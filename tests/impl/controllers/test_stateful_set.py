@@ -134,3 +134,13 @@ def test_adopts_by_selector_and_name() -> None:
         bench.create("Pod", name, metadata={"labels": {"app": "web"}}, spec=spec)
     bench.create("StatefulSet", "db", spec=workload(replicas=2, serviceName="db"))
     assert images(bench) == {"db-0": "app:1", "db-1": "app:1", "db-x": "app:0"}
+
+
+@pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
+@pytest.mark.parametrize(("limit", "partition", "deleted"), [(3, 0, "432"), ("50%", 0, "43"), ("1%", 0, "4"), (4, 3, "43")])
+def test_max_unavailable(policy: str, limit: int | str, partition: int, deleted: str) -> None:
+    strategy = {"rollingUpdate": {"maxUnavailable": limit, "partition": partition}}
+    bench = running(replicas=5, podManagementPolicy=policy, updateStrategy=strategy)
+    bench.writes()
+    bench.patch("StatefulSet", "db", new_image("unready:2"))
+    assert [each for each in bench.writes() if each.startswith("delete pods")] == [f"delete pods/db-{each}" for each in deleted]
