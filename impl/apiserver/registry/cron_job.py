@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
+from kubeproof.impl.apiserver import schedules
 from kubeproof.impl.apiserver.checks import at_least, choice
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
@@ -15,18 +15,6 @@ from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 NAME_MAX = 52
 """Names of jobs have 11 characters more."""
-MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
-FIELDS: tuple[tuple[int, int, dict[str, int]], ...] = (
-    (0, 59, {}),
-    (0, 23, {}),
-    (1, 31, {}),
-    (1, 12, {name: number for number, name in enumerate(MONTHS, 1)}),
-    (0, 6, {name: number for number, name in enumerate(DAYS)}),
-)
-"""Minute, hour, day, month and day of the week: their bounds and names."""
-DESCRIPTORS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
-DURATION = re.compile(r"[-+]?(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h)((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))*")
 
 
 class CronJobStrategy(Strategy):
@@ -52,8 +40,11 @@ class CronJobStrategy(Strategy):
         schedule = spec.get("schedule")
         if not schedule:
             yield required("spec.schedule")
-        elif problem := schedule_problem(schedule):
-            yield invalid_value("spec.schedule", schedule, problem)
+        else:
+            try:
+                schedules.parse(schedule)
+            except schedules.InvalidSchedule as problem:
+                yield invalid_value("spec.schedule", schedule, str(problem))
         for field in ("startingDeadlineSeconds", "successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
             yield from at_least(f"spec.{field}", spec.get(field))
         zone = spec.get("timeZone")
@@ -66,34 +57,6 @@ class CronJobStrategy(Strategy):
             yield invalid_value(f"{path}.selector", template["selector"], "`selector` will be auto-generated")
         if template.get("manualSelector"):
             yield not_supported(f"{path}.manualSelector", True, ("nil", "false"))
-
-
-def schedule_problem(schedule: str) -> str:
-    """Return the problem with a schedule such as `*/5 8-17 * * mon-fri` or `@hourly`, or "" if there is none."""
-    if "TZ" in schedule:
-        return "cannot use TZ or CRON_TZ in schedule, use timeZone field instead"
-    if schedule.startswith("@"):
-        is_known = schedule in DESCRIPTORS or (schedule.startswith("@every ") and DURATION.fullmatch(schedule[7:]))
-        return "" if is_known else f"unrecognized descriptor: {schedule}"
-    fields = schedule.split()
-    if len(fields) != len(FIELDS):
-        return f"expected exactly {len(FIELDS)} fields, found {len(fields)}: [{' '.join(fields)}]"
-    for text, (least, most, names) in zip(fields, FIELDS, strict=True):
-        for term in text.split(","):
-            if term and not _is_range(term, least, most, names):
-                return f"expected numbers between {least} and {most}, with , - * or /, got {term!r}"
-    return ""
-
-
-def _is_range(term: str, least: int, most: int, names: dict[str, int]) -> bool:
-    """Whether a term selects values: 5, 1-5, */2 or 1-20/3."""
-    values, slash, step = term.partition("/")
-    if slash and not (step.isascii() and step.isdigit() and int(step)):
-        return False
-    if values in ("*", "?"):
-        return True
-    bounds = [names.get(each.lower(), int(each) if each.isascii() and each.isdigit() else -1) for each in values.split("-")]
-    return len(bounds) <= 2 and least <= bounds[0] <= bounds[-1] <= most
 
 
 CRON_JOB = Kind("batch", "v1", "CronJob", "cronjobs", CronJobStrategy(), short_names=("cj",), categories=("all",))
