@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial
 from random import Random
+from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
@@ -37,7 +38,7 @@ def control_plane(
     found = machines(nodes)
     for machine in found:
         machine.behaviours = StandIn(rules).behaviour
-    options = CONTROLLER_OPTIONS._replace(root_ca=root_ca)
+    options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
     masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True)
     return (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))
 

@@ -15,7 +15,7 @@ from kubeproof.impl.cloud.resources import Instance, Resources
 from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
 from kubeproof.impl.controllers import Options as ControllerOptions
-from kubeproof.impl.controllers import controllers
+from kubeproof.impl.controllers import all_controllers, controllers
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
 from kubeproof.impl.scheduler import SchedulerProcess
@@ -66,7 +66,7 @@ def master(
     A complete master also has what simulated and explored clusters leave out: a provisioner, further controllers, and Events.
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
-    of_cluster = controllers(options, bugs.controllers)
+    of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers)
     if is_complete or has_rbac:
         of_cluster += (ROLE_AGGREGATION,)
     if is_complete:

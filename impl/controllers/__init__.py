@@ -1,13 +1,16 @@
 """The controllers of kube-controller-manager: each brings some objects closer to what is specified."""
 
 from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
+from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.namespace import namespace
@@ -16,7 +19,7 @@ from kubeproof.impl.controllers.node_ipam import node_ipam
 from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
 from kubeproof.impl.controllers.options import DEFAULT, Options
 from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
-from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
 from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.root_certificates import root_certificates
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
@@ -29,7 +32,7 @@ from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION, VOLUM
 
 
 def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
-    """All of them, to run in a ControllerManager."""
+    """Those that every cluster has, also a simulated one, to run in a ControllerManager."""
     return (
         SERVICE_ACCOUNT,
         root_certificates(options),
@@ -58,4 +61,10 @@ def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[C
     )
 
 
-__all__ = ["DEFAULT", "Options", "controllers"]
+def all_controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
+    """All of them, with their Events."""
+    further = (replication_controller(bugs), cron_job(options.time_zones), autoscaler(options))
+    return tuple(map(with_events, (*controllers(options, bugs), *further)))
+
+
+__all__ = ["DEFAULT", "Options", "all_controllers", "controllers"]

@@ -25,7 +25,9 @@ def labels_of(value: Object) -> dict[str, str]:
 
 def selects(owner: Object, value: Object) -> bool:
     """Whether the selector of a controller matches an object of its namespace. That of a Job may be empty, and matches all."""
-    return selector_of(owner["spec"].get("selector")).matches(labels_of(value))
+    selector = owner["spec"].get("selector")
+    is_plain = owner.get("kind") == "ReplicationController"
+    return selector_of({"matchLabels": selector} if is_plain else selector).matches(labels_of(value))
 
 
 def candidates(view: View, resource: Resource, owner: Object) -> list[Object]:

@@ -47,6 +47,13 @@ def kind_of(view: View, reference: Object) -> Stored | None:
     return _defined_by(serving[0]) if serving else None
 
 
+def kind_in_any_version(view: View, reference: Object) -> Stored | None:
+    """The kind that a reference names, whatever version it has."""
+    wanted = reference["apiVersion"].rpartition("/")[0], reference["kind"]
+    built_in = [each for (version, name), each in BY_NAME.items() if (version.rpartition("/")[0], name) == wanted]
+    return next(filter(None, [*built_in, *map(_defined_by, definitions_of(view, reference))]), None)
+
+
 def definitions_of(view: View, reference: Object) -> list[Object]:
     """The definition of the kind that a reference names, if there is one."""
     return view.select(DEFINITIONS, _by_kind, (reference["apiVersion"].rpartition("/")[0], reference["kind"]))

@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from datetime import tzinfo
 from typing import NamedTuple
+
+TimeZones = Callable[[str], tzinfo]
+"""Finds a time zone by its name. Raises KeyError."""
+
+
+def no_time_zones(name: str) -> tzinfo:
+    """For a machine without the files of time zones."""
+    raise KeyError(name)
 
 
 class Options(NamedTuple):
@@ -19,6 +29,7 @@ class Options(NamedTuple):
     terminated_pod_gc_threshold: int = 12500
     pvclaimbinder_sync_period: float = 15
     resource_quota_sync_period: float = 300
+    horizontal_pod_autoscaler_sync_period: float = 15
     max_endpoints_per_slice: int = 100
     allocate_node_cidrs: bool = False
     cluster_cidr: str = ""
@@ -27,6 +38,8 @@ class Options(NamedTuple):
     """The content of the file."""
     route_reconciliation_period: float = 10
     node_status_update_frequency: float = 300
+    time_zones: TimeZones = no_time_zones
+    """No flag: they are files of the machine."""
 
 
 DEFAULT = Options()

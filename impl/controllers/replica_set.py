@@ -1,6 +1,7 @@
 """ReplicaSet: as many active pods as it specifies (pkg/controller/replicaset).
 
-A pod is active until it is deleted or has ended, so a terminating pod is replaced at once.
+A pod is active until it is deleted or has ended, so a terminating pod is replaced at once. A ReplicationController
+is the same with a plainer selector.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from functools import partial
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller, Next, Step, Watched, sent
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import PODS, REPLICA_SETS, Object, create, delete, replace
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, create, delete, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
@@ -37,22 +38,30 @@ FAILURE = "ReplicaFailure"
 def replica_set(bugs: Bugs) -> Controller:
     """The controller for all ReplicaSets."""
     pods = Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS))
-    return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs))
+    return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs, REPLICA_SETS))
 
 
-def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key, now: float) -> Step:
+def replication_controller(bugs: Bugs) -> Controller:
+    """The controller for all ReplicationControllers."""
+    watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
+    return Controller("replication-controller", watches, partial(_reconcile, bugs, REPLICATION_CONTROLLERS))
+
+
+def _reconcile(bugs: Bugs, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
     """Create what is missing or delete what is too much, then count the pods as they were before."""
-    replica_set = view.get(REPLICA_SETS, key)
+    replica_set = view.get(resource, key)
     if replica_set is None:
         return None
     found = candidates(view, PODS, replica_set)
-    pods = yield from claim(replica_set, REPLICA_SETS, PODS, [pod for pod in found if is_active(pod)])
+    pods = yield from claim(replica_set, resource, PODS, [pod for pod in found if is_active(pod)])
     own = [pod for pod in found if controller_of(pod) == replica_set["metadata"]["uid"]]
     terminating = [pod for pod in own if is_terminating(pod) and selects(replica_set, pod)]
     problem = "" if is_deleted(replica_set) else (yield from _scale(bugs, view, replica_set, pods, now))
     status = _status(replica_set, pods, terminating, problem, now)
+    if resource == REPLICATION_CONTROLLERS:
+        del status["terminatingReplicas"]
     if status != replica_set["status"]:
-        yield from sent(replace(f"{REPLICA_SETS.path(*key)}/status", replica_set | {"status": status}))
+        yield from sent(replace(f"{resource.path(*key)}/status", replica_set | {"status": status}))
     min_ready_s = replica_set["spec"].get("minReadySeconds", 0)
     return Next(after_s=available_in_s(pods, min_ready_s, now), has_failed=bool(problem))
 

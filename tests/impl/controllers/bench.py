@@ -16,6 +16,10 @@ from kubeproof.impl.client.times import timestamp
 PATHS = {
     "Pod": "/api/v1/namespaces/default/pods",
     "PersistentVolumeClaim": "/api/v1/namespaces/default/persistentvolumeclaims",
+    "ReplicationController": "/api/v1/namespaces/default/replicationcontrollers",
+    "HorizontalPodAutoscaler": "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers",
+    "Event": "/api/v1/namespaces/default/events",
+    "ResourceQuota": "/api/v1/namespaces/default/resourcequotas",
     "Node": "/api/v1/nodes",
     "Deployment": "/apis/apps/v1/namespaces/default/deployments",
     "ReplicaSet": "/apis/apps/v1/namespaces/default/replicasets",
@@ -74,6 +78,11 @@ class Bench:
     def all(self, kind: str) -> list[Any]:
         """The objects of a kind, by their names."""
         return list(self.send("GET", PATHS[kind])["items"])
+
+    def events(self, kind: str) -> list[str]:
+        """The reasons and messages of the Events about objects of a kind, the oldest first."""
+        found = [each for each in self.all("Event") if each["involvedObject"]["kind"] == kind]
+        return [f"{each['reason']}: {each['message']}" for each in found]
 
     def writes(self) -> list[str]:
         """The writes of the controllers since the last call, without those to a status: `create pods`, `update replicasets/a`."""

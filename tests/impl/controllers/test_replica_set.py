@@ -9,8 +9,8 @@ import pytest
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.deletion_order import by_loss
-from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.tests.impl.controllers.bench import Bench, conditions, names, workload
+from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
+from kubeproof.tests.impl.controllers.bench import Bench, conditions, names, template, workload
 
 NOW = 1_800_000_000
 
@@ -102,3 +102,16 @@ def test_order_of_deletion(first: Any, second: Any) -> None:
     neighbours = [pod("c", node="crowded"), pod("d", node="crowded")]
     for pods in ([first, second], [second, first]):
         assert names(by_loss(pods, neighbours, NOW)) == names([first, second])
+
+
+def test_replication_controller() -> None:
+    bench = Bench(replication_controller(NO_BUGS))
+    bench.create("Pod", "orphan", **template())
+    bench.create("Pod", "other", **template(labels={"app": "other"}))
+    bench.create("ReplicationController", "web", spec={"replicas": 2, "template": template()})
+    assert [len(each["metadata"].get("ownerReferences", ())) for each in bench.all("Pod")] == [1, 0, 1]
+    counts = dict.fromkeys(("replicas", "fullyLabeledReplicas", "readyReplicas", "availableReplicas"), 2)
+    assert bench.get("ReplicationController", "web")["status"] == counts | {"observedGeneration": 1}
+    bench.patch("Pod", "orphan", {"metadata": {"labels": {"app": "released"}}})
+    bench.patch("ReplicationController", "web", {"spec": {"replicas": 0}}, "/scale")
+    assert names(bench.all("Pod")) == ["orphan", "other"]

@@ -1,0 +1,167 @@
+"""HorizontalPodAutoscaler: sets the replicas of a workload, so that its pods use what they should (pkg/controller/podautoscaler).
+
+Each metric proposes a number (autoscaler_metrics.py). The highest wins, within limits (autoscaler_limits.py). While a metric has
+no value, the workload may grow, but does not shrink.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable
+from functools import partial
+from typing import Any
+
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.selectors import InvalidSelector, labels_of, parse_labels
+from kubeproof.impl.client.conditions import Condition, with_conditions
+from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Watched, no_keys
+from kubeproof.impl.client.reports import WARNING, Report
+from kubeproof.impl.client.requests import AUTOSCALERS, DEFINITIONS, PODS, Object, get, merge, replace
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.view import Key, View, by_namespace, key_of
+from kubeproof.impl.controllers.autoscaler_limits import History, limited, noted
+from kubeproof.impl.controllers.autoscaler_metrics import NoMetric, Proposal, Workload, proposal
+from kubeproof.impl.controllers.kinds import kind_in_any_version
+from kubeproof.impl.controllers.options import Options
+
+ABLE, ACTIVE = "AbleToScale", "ScalingActive"
+
+
+class Round:
+    """One step for an autoscaler. It gathers the new status in `autoscaler`, and what is to be remembered in `history`."""
+
+    def __init__(self, view: View, autoscaler: Object, history: History, now: float) -> None:
+        self.autoscaler, self.history = autoscaler, history
+        self._view, self._spec, self._now = view, autoscaler["spec"], now
+
+    def run(self) -> Generator[Request | Report, Any, None]:
+        """Read the scale of the target, decide, and write it."""
+        target, namespace = self._spec["scaleTargetRef"], self.autoscaler["metadata"]["namespace"]
+        kind = kind_in_any_version(self._view, {"apiVersion": ""} | target)
+        path = f"{kind.resource.path(namespace, target['name'])}/scale" if kind else ""
+        found = (yield get(path)) if path else None
+        if found is None or found.code >= 400:
+            problem = found.body.get("message") if found else f'no matches for kind "{target["kind"]}"'
+            yield self._fail(ABLE, "FailedGetScale", "the HPA controller was unable to get the target's current scale", problem)
+            return
+        self._set(Condition(ABLE, "True", "SucceededGetScale", "the HPA controller was able to get the target's current scale"))
+        current = found.body["spec"].get("replicas", 0)
+        self._show(currentReplicas=current, currentMetrics=None)
+        if not self.history.proposals:
+            self.history = self.history._replace(proposals=noted((), current, self._now))
+        if decision := (yield from self._decide(found.body, current)):
+            yield from self._rescale(path, current, *decision)
+
+    def _decide(self, scale: Object, current: int) -> Generator[Report, Any, tuple[int, str] | None]:
+        """The number of replicas and its reason, or None if the metrics do not tell."""
+        if not current:
+            self._set(
+                Condition(ACTIVE, "False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero")
+            )
+            return 0, ""
+        if current > self._spec["maxReplicas"]:
+            return self._spec["maxReplicas"], "Current number of replicas above Spec.MaxReplicas"
+        if current < self._spec["minReplicas"]:
+            return self._spec["minReplicas"], "Current number of replicas below Spec.MinReplicas"
+        pods = yield from self._pods(scale["status"].get("selector", ""))
+        workload = Workload(self.autoscaler, pods or (), current, scale["status"].get("replicas", 0))
+        best = None if pods is None else (yield from self._propose(workload))
+        if best is None:
+            return None
+        wanted, conditions = limited(self._spec, self.history, current, best.replicas, self._now)
+        self._set(*conditions)
+        self.history = self.history._replace(proposals=noted(self.history.proposals, best.replicas, self._now))
+        return wanted, f"{best.name} above target" if wanted > current else "All metrics below target"
+
+    def _pods(self, text: str) -> Generator[Report, Any, list[Object] | None]:
+        """The pods of the target, or None if they are unknown or another autoscaler has the same target."""
+        namespace = self.autoscaler["metadata"]["namespace"]
+        rivals = [
+            each for each in self._view.select(AUTOSCALERS, by_namespace, namespace) if _target(each) == _target(self.autoscaler)
+        ]
+        try:
+            selector = parse_labels(text) if text else None
+        except InvalidSelector:
+            selector = None
+        if selector is None:
+            yield self._fail(ACTIVE, "InvalidSelector", "the HPA target's scale is missing a selector", f'got "{text}"')
+        elif len(rivals) > 1:
+            names = ", ".join(each["metadata"]["name"] for each in rivals)
+            yield self._fail(ACTIVE, "AmbiguousSelector", f"pods by selector {text} are controlled by multiple HPAs", names)
+        else:
+            return [each for each in self._view.select(PODS, by_namespace, namespace) if selector.matches(labels_of(each))]
+        return None
+
+    def _propose(self, workload: Workload) -> Generator[Report, Any, Proposal | None]:
+        """The highest proposal, or None if it cannot be trusted."""
+        proposals, shown, failures = [], [], []
+        for metric in self._spec["metrics"]:
+            try:
+                proposals.append(proposal(workload, metric))
+                shown.append(proposals[-1].status)
+            except NoMetric as error:
+                reason = f"FailedGet{metric['type']}Metric"
+                failures.append(Condition(ACTIVE, "False", reason, f"the HPA was unable to compute the replica count: {error}"))
+                shown.append({"type": ""})
+                yield Report(self.autoscaler, reason, str(error), WARNING)
+        self._show(currentMetrics=shown)
+        best = max(proposals, key=lambda each: each.replicas, default=None)
+        if best is None or (failures and best.replicas < workload.replicas):
+            self._set(failures[0])
+            return None
+        message = f"the HPA was able to successfully calculate a replica count from {best.name}"
+        self._set(Condition(ACTIVE, "True", "ValidMetricFound", message))
+        return best
+
+    def _rescale(self, path: str, current: int, wanted: int, reason: str) -> Generator[Request | Report, Any, None]:
+        if wanted != current:
+            response = yield merge(path, {"spec": {"replicas": wanted}})
+            if response.code >= 400:
+                failure = "the HPA controller was unable to update the target scale"
+                yield self._fail(ABLE, "FailedUpdateScale", failure, response.body.get("message"))
+                return
+            self._set(
+                Condition(ABLE, "True", "SucceededRescale", f"the HPA controller was able to update the target scale to {wanted}")
+            )
+            self._show(lastScaleTime=timestamp(self._now))
+            self.history = self.history._replace(changes=noted(self.history.changes, wanted - current, self._now))
+            yield Report(self.autoscaler, "SuccessfulRescale", f"New size: {wanted}; reason: {reason}")
+        self._show(desiredReplicas=wanted)
+
+    def _fail(self, type_: str, reason: str, what: str, why: str) -> Report:
+        self._set(Condition(type_, "False", reason, f"{what}: {why}"))
+        return Report(self.autoscaler, reason, f"{what}: {why}", WARNING)
+
+    def _set(self, *conditions: Condition) -> None:
+        self.autoscaler = with_conditions(self.autoscaler, conditions, timestamp(self._now))
+
+    def _show(self, **fields: object) -> None:
+        self.autoscaler = self.autoscaler | {"status": self.autoscaler["status"] | fields}
+
+
+def autoscaler(options: Options) -> Controller:
+    """The controller for all autoscalers."""
+    watches = (Watched(AUTOSCALERS, _changed), Watched(PODS, no_keys), Watched(DEFINITIONS, no_keys))
+    return Controller("horizontal-pod-autoscaler", watches, partial(_reconcile, options.horizontal_pod_autoscaler_sync_period))
+
+
+def _changed(_view: View, change: Change) -> Iterable[Key]:
+    """An autoscaler of which a user has changed something. All else is looked at in the next period."""
+    old, new = (each and (each["spec"], each["metadata"].get("annotations")) for each in (change.old, change.new))
+    return (key_of(change.value),) if old != new else ()
+
+
+def _reconcile(period: float, view: View, memory: History | None, key: Key, now: float) -> Reporting:
+    seen = view.get(AUTOSCALERS, key)
+    if seen is None:
+        return None
+    uid, is_stale = seen["metadata"]["uid"], False
+    round_ = Round(view, seen, memory if memory and memory.uid == uid else History(uid), now)
+    yield from round_.run()
+    if round_.autoscaler["status"] != seen["status"]:
+        is_stale = (yield replace(f"{AUTOSCALERS.path(*key)}/status", round_.autoscaler)).code == 409
+    return Next(round_.history, period, has_failed=is_stale)
+
+
+def _target(autoscaler: Object) -> tuple[str, str]:
+    target = autoscaler["spec"]["scaleTargetRef"]
+    return target["kind"], target["name"]

@@ -1,0 +1,189 @@
+"""How many replicas a metric of an autoscaler asks for (pkg/controller/podautoscaler, replica_calculator.go).
+
+No container runs, so users say what is used: `kubeproof.io/usage: cpu=900m,memory=1Gi,requests=40`. On a pod, this annotation
+has what that pod uses. On the autoscaler it has the total, which the ready pods share equally, and the values of Object and
+External metrics. Amounts are in thousandths here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from math import ceil
+from typing import NamedTuple
+
+from kubeproof.impl.apiserver.quantities import MILLI, InvalidQuantity, Quantity, parse
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.controllers.pods import is_deleted, is_ready, phase
+
+USAGE = "kubeproof.io/usage"
+TOLERANCE = "0.1"
+AMOUNT_MAX = 2**63 - 1
+
+
+class NoMetric(Exception):
+    """A metric has no value."""
+
+
+class Workload(NamedTuple):
+    """An autoscaler with the pods of its target, and the numbers of replicas in the spec and in the status of that."""
+
+    autoscaler: Object
+    pods: Sequence[Object]
+    replicas: int
+    present: int
+
+    @property
+    def ready(self) -> list[Object]:
+        """The pods that share the load."""
+        return [each for each in self.pods if phase(each) == "Running" and is_ready(each) and not is_deleted(each)]
+
+    def tolerates(self, ratio: float) -> bool:
+        """Whether the ratio of usage and target is near enough to 1."""
+        behavior = self.autoscaler["spec"].get("behavior") or {}
+        down, up = (parse(behavior.get(each, {}).get("tolerance", TOLERANCE)).nanos / 1e9 for each in ("scaleDown", "scaleUp"))
+        return 1 - down <= ratio <= 1 + up
+
+
+class Proposal(NamedTuple):
+    """The replicas that a metric asks for, its name for people, and its entry in the status."""
+
+    replicas: int
+    name: str
+    status: Object
+
+
+def proposal(workload: Workload, metric: Object) -> Proposal:
+    """Evaluate a metric. Raises NoMetric."""
+    type_ = metric["type"]
+    field = type_[0].lower() + type_[1:]
+    source, target = metric[field], metric[field]["target"]
+    name = source["name"] if "Resource" in type_ else source["metric"]["name"]
+    if type_ in ("Object", "External"):
+        replicas, current = _of_total(workload, name, target)
+        shown = f"{source['describedObject']['kind'] if type_ == 'Object' else 'external'} metric {name}"
+    elif type_ == "Pods" or "averageValue" in target:
+        replicas, current = _of_average(workload, name, _milli(target["averageValue"]))
+        shown = f"pods metric {name}" if type_ == "Pods" else f"{name} resource"
+    else:
+        replicas, current = _of_utilization(workload, name, source.get("container"), target["averageUtilization"])
+        shown = f"{name} {'container ' if 'container' in source else ''}resource utilization (percentage of request)"
+    identity = {each: value for each, value in source.items() if each != "target"}
+    return Proposal(replicas, shown, {"type": type_, field: identity | {"current": current}})
+
+
+def _of_total(workload: Workload, name: str, target: Object) -> tuple[int, Object]:
+    total = _annotated(workload.autoscaler, name)
+    if total is None:
+        raise NoMetric(f"unable to get metric {name}: annotate the autoscaler with {USAGE}: {name}=AMOUNT")
+    if "value" in target and (target["type"] == "Value" or "averageValue" not in target):
+        ratio = total / _milli(target["value"])
+        return workload.replicas if workload.tolerates(ratio) else ceil(ratio * len(workload.ready)), {"value": _text(total)}
+    needed, present = total / _milli(target["averageValue"]), max(1, workload.present)
+    return present if workload.tolerates(needed / present) else ceil(needed), {"averageValue": _text(ceil(total / present))}
+
+
+def _of_average(workload: Workload, name: str, target: int) -> tuple[int, Object]:
+    usage = _usage(workload, name)
+    replicas = _replicas(workload, usage, lambda some: _mean(some) / target, lambda _pod: target)
+    return replicas, {"averageValue": _text(_mean(usage.known), name)}
+
+
+def _of_utilization(workload: Workload, name: str, container: str | None, target: int) -> tuple[int, Object]:
+    usage = _usage(workload, name)
+    requests = {each["metadata"]["name"]: _request(each, name, container) for each in workload.pods}
+    if not any(requests[each] for each in usage.known):
+        raise NoMetric(f"the pods request no {name}")
+
+    def percent(some: Mapping[str, int]) -> int:
+        return sum(some.values()) * 100 // sum(requests[each] for each in some)
+
+    replicas = _replicas(
+        workload, usage, lambda some: percent(some) / target, lambda pod: requests[pod] * max(100, target) // 100
+    )
+    return replicas, {"averageUtilization": min(percent(usage.known), 2**31 - 1), "averageValue": _text(_mean(usage.known), name)}
+
+
+class Usage(NamedTuple):
+    """What pods use by their names, the pods of which that is unknown, and those that do not work yet."""
+
+    known: dict[str, int]
+    missing: list[str]
+    unready: list[str]
+
+
+def _usage(workload: Workload, name: str) -> Usage:
+    total, ready = _annotated(workload.autoscaler, name), workload.ready
+    shares = {} if total is None else {each["metadata"]["name"]: total // len(ready) for each in ready}
+    usage = Usage({}, [], [])
+    for pod in workload.pods:
+        if is_deleted(pod) or phase(pod) == "Failed":
+            continue
+        own, pod_name = _annotated(pod, name), pod["metadata"]["name"]
+        amount = shares.get(pod_name) if own is None else own
+        if phase(pod) == "Pending" or (amount is not None and name == "cpu" and not is_ready(pod)):
+            usage.unready.append(pod_name)
+        elif amount is None:
+            usage.missing.append(pod_name)
+        else:
+            usage.known[pod_name] = amount
+    if not usage.known:
+        raise NoMetric(f"no ready pod has a usage of {name}: annotate the autoscaler or its pods with {USAGE}: {name}=AMOUNT")
+    return usage
+
+
+def _replicas(
+    workload: Workload, usage: Usage, ratio_of: Callable[[Mapping[str, int]], float], busy: Callable[[str], int]
+) -> int:
+    """Pods without a value count as idle on the way up, and as `busy` on the way down. They may stop a change, not reverse it."""
+    ratio = ratio_of(usage.known)
+    assumed = dict.fromkeys([*usage.missing, *usage.unready], 0) if ratio > 1 else {each: busy(each) for each in usage.missing}
+    if not assumed or ratio == 1:
+        return workload.replicas if workload.tolerates(ratio) else ceil(ratio * len(usage.known))
+    careful = ratio_of(usage.known | assumed)
+    replicas = ceil(careful * (len(usage.known) + len(assumed)))
+    is_reversed = (careful > 1) != (ratio > 1) or (replicas > workload.replicas) != (ratio > 1)
+    return workload.replicas if is_reversed or workload.tolerates(careful) else replicas
+
+
+def _request(pod: Object, name: str, container: str | None) -> int:
+    """What a pod requests, with its sidecars, or what one of its containers does."""
+    spec, pod_name = pod["spec"], pod["metadata"]["name"]
+    if not container and (amount := _requests(spec).get(name)):
+        return _milli(amount)
+    sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    counted = [each for each in [*spec["containers"], *sidecars] if container in (None, each["name"])]
+    if not counted:
+        raise NoMetric(f"container {container} not found in Pod {pod_name}")
+    for each in counted:
+        if name not in _requests(each):
+            raise NoMetric(f"missing request for {name} in container {each['name']} of Pod {pod_name}")
+    return sum(_milli(_requests(each)[name]) for each in counted)
+
+
+def _requests(part: Object) -> Mapping[str, str]:
+    return (part.get("resources") or {}).get("requests") or {}
+
+
+def _annotated(value: Object, name: str) -> int | None:
+    """The amount that the annotation of an object has under a name, or None."""
+    text = (value["metadata"].get("annotations") or {}).get(USAGE, "")
+    try:
+        amounts = {term.partition("=")[0].strip(): _milli(term.partition("=")[2]) for term in text.split(",") if term.strip()}
+    except InvalidQuantity:
+        amounts = None
+    if amounts is None or min(amounts.values(), default=0) < 0:
+        place = f"{value['kind']} {value['metadata']['name']}"
+        raise NoMetric(f'{place}: annotation {USAGE}: expected amounts such as "cpu=900m,memory=1Gi", got "{text[:100]}"')
+    return amounts.get(name)
+
+
+def _mean(amounts: Mapping[str, int]) -> int:
+    return sum(amounts.values()) // len(amounts)
+
+
+def _milli(text: str) -> int:
+    return min(parse(text).rounded_up(MILLI).nanos // MILLI, AMOUNT_MAX)
+
+
+def _text(amount: int, name: str = "") -> str:
+    return str(Quantity(amount * MILLI, "binary" if name == "memory" else "decimal"))

@@ -1,0 +1,181 @@
+"""CronJob: creates a Job at each time of a schedule (pkg/controller/cronjob).
+
+Of several times that were missed, only the last one is made up for. A Job is named after the minute of its time, so that it is
+not created twice if the controller ends before it has written the status.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from datetime import UTC, datetime, tzinfo
+from functools import partial
+from typing import Any
+
+from kubeproof.impl.apiserver import schedules
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.conditions import has_condition
+from kubeproof.impl.client.controller import Controller, Failed, Next, Reporting, Watched, owner_keys, sent, sent_unless_gone
+from kubeproof.impl.client.owners import controller_of
+from kubeproof.impl.client.reports import WARNING, Report
+from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, delete, get, replace
+from kubeproof.impl.client.times import seconds, timestamp
+from kubeproof.impl.client.view import Key, View, by_controller, key_of
+from kubeproof.impl.controllers.batches import is_namespace_terminating
+from kubeproof.impl.controllers.job import is_finished
+from kubeproof.impl.controllers.options import TimeZones
+from kubeproof.impl.controllers.pods import is_deleted, reference_to
+
+SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
+LIMITS = {"Complete": "successfulJobsHistoryLimit", "Failed": "failedJobsHistoryLimit"}
+MISSED_MAX = 100
+SLACK_S = 0.1
+"""A step runs so much after a time of the schedule, so that it never runs just before it."""
+Changing = Generator[Request | Report, Any, Object]
+"""A part of a step. It returns the CronJob with the status that is to be written."""
+
+
+def cron_job(time_zones: TimeZones) -> Controller:
+    """The controller for all CronJobs."""
+    watches = (Watched(CRON_JOBS), Watched(JOBS, owner_keys("CronJob")))
+    return Controller("cronjob-controller", watches, partial(_reconcile, time_zones))
+
+
+def _reconcile(time_zones: TimeZones, view: View, _memory: None, key: Key, now: float) -> Reporting:
+    seen = view.get(CRON_JOBS, key)
+    if seen is None:
+        return None
+    jobs, end = view.select(JOBS, by_controller, seen["metadata"]["uid"]), Next()
+    cron_job = yield from _observe(seen, jobs)
+    for job in _beyond_history(cron_job, jobs):
+        yield from _delete(cron_job, key_of(job), job["metadata"]["uid"])
+    zone = yield from _zone(time_zones, cron_job)
+    if zone and not is_deleted(cron_job) and not cron_job["spec"]["suspend"]:
+        schedule = schedules.parse(cron_job["spec"]["schedule"])
+        since = seconds(cron_job["status"].get("lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
+        coming = schedule.after(schedule.latest(since, now, zone) or since, zone)
+        end = Next(after_s=None if coming is None else coming - now + SLACK_S)
+        try:
+            cron_job = yield from _start_due(cron_job, schedule, zone, since, now)
+        except Failed:
+            end = end._replace(has_failed=True)
+    if cron_job["status"] != seen["status"]:
+        yield from sent_unless_gone(replace(f"{CRON_JOBS.path(*key)}/status", cron_job))
+    return end
+
+
+def _zone(time_zones: TimeZones, cron_job: Object) -> Generator[Report, Any, tzinfo | None]:
+    name = cron_job["spec"].get("timeZone")
+    try:
+        return time_zones(name) if name else UTC
+    except KeyError:
+        yield Report(cron_job, "UnknownTimeZone", f'invalid timeZone: "{name}": this machine does not know it', WARNING)
+        return None
+
+
+# ---- Jobs that there are
+
+
+def _observe(cron_job: Object, jobs: list[Object]) -> Changing:
+    """Take Jobs that have ended or are gone from the list of active ones, and note the last success."""
+    own, active = {each["metadata"]["uid"]: each for each in jobs}, []
+    for each in _active(cron_job):
+        job = own.get(each.get("uid"))
+        if job and is_finished(job):
+            outcome = next(type_ for type_ in LIMITS if has_condition(job, type_))
+            yield Report(cron_job, "SawCompletedJob", f"Saw completed job: {job['metadata']['name']}, condition: {outcome}")
+        elif job or (yield from sent_unless_gone(get(JOBS.path(*_key(cron_job, each))))):  # the view may be late
+            active.append(each)
+        else:
+            yield Report(cron_job, "MissingJob", f"Active job went missing: {each.get('name')}")
+    successes = [each["status"].get("completionTime", "") for each in jobs if has_condition(each, "Complete")]
+    return _with_status(
+        cron_job, active=active, lastSuccessfulTime=max(cron_job["status"].get("lastSuccessfulTime", ""), "", *successes)
+    )
+
+
+def _beyond_history(cron_job: Object, jobs: list[Object]) -> Iterator[Object]:
+    """The oldest Jobs that have ended, as far as there are too many. Those that have never started are the youngest."""
+    by_start = sorted(jobs, key=lambda each: ("startTime" not in each["status"], each["status"].get("startTime", "")))
+    for type_, limit in LIMITS.items():
+        ended = [each for each in by_start if has_condition(each, type_)]
+        yield from [each for each in ended[: max(0, len(ended) - cron_job["spec"][limit])] if not is_deleted(each)]
+
+
+def _delete(cron_job: Object, key: Key, uid: str) -> Generator[Request | Report, Any, None]:
+    if (yield from sent_unless_gone(delete(JOBS.path(*key), uid, propagationPolicy="Background"))):
+        yield Report(cron_job, "SuccessfulDelete", f"Deleted job {key.name}")
+
+
+# ---- the next Job
+
+
+def _start_due(
+    cron_job: Object, schedule: schedules.Every | schedules.Calendar, zone: tzinfo, since: float, now: float
+) -> Changing:
+    """Create the Job of the last time that has come, unless its deadline is over or the concurrency policy forbids it."""
+    spec = cron_job["spec"]
+    if spec.get("startingDeadlineSeconds") is not None:
+        since = max(since, now - spec["startingDeadlineSeconds"])
+    due = schedule.latest(since, now, zone)
+    if due is None:
+        return cron_job
+    first = schedule.after(since, zone) or due
+    if (second := schedule.after(first, zone)) and (now - first) // (second - first) >= MISSED_MAX:
+        advice = "Set or decrease .spec.startingDeadlineSeconds or check clock skew"
+        yield Report(cron_job, "TooManyMissedTimes", f"too many missed start times. {advice}", WARNING)
+    new = _new_job(cron_job, due, zone)
+    if any(each.get("name") == new["metadata"]["name"] for each in _active(cron_job)):
+        return cron_job
+    if spec["concurrencyPolicy"] == "Forbid" and _active(cron_job):
+        message = "Not starting job because prior execution is running and concurrency policy is Forbid"
+        yield Report(cron_job, "JobAlreadyActive", message)
+        return cron_job
+    if spec["concurrencyPolicy"] == "Replace":
+        for each in _active(cron_job):
+            yield from _delete(cron_job, _key(cron_job, each), each.get("uid", ""))
+        cron_job = _with_status(cron_job, active=[])
+    return (yield from _create(cron_job, new, due))
+
+
+def _create(cron_job: Object, new: Object, due: int) -> Changing:
+    """Create a Job, or find the one that was created before."""
+    namespace, name = cron_job["metadata"]["namespace"], new["metadata"]["name"]
+    response = yield create(JOBS.path(namespace), new)
+    if response.code < 400:
+        job = response.body
+        yield Report(cron_job, "SuccessfulCreate", f"Created job {name}")
+    elif response.code == 409:
+        job = yield from sent(get(JOBS.path(namespace, name)))
+    else:
+        if not is_namespace_terminating(response):
+            yield Report(cron_job, "FailedCreate", f"Error creating job: {response.body.get('message')}", WARNING)
+        raise Failed(f"the Job {name} cannot be created")
+    if controller_of(job) != cron_job["metadata"]["uid"]:
+        return cron_job
+    reference = {each: job["metadata"][each] for each in ("namespace", "name", "uid", "resourceVersion")}
+    active = [*_active(cron_job), {"apiVersion": "batch/v1", "kind": "Job", **reference}]
+    return _with_status(cron_job, active=active, lastScheduleTime=timestamp(due))
+
+
+def _new_job(cron_job: Object, due: int, zone: tzinfo) -> Object:
+    template = cron_job["spec"]["jobTemplate"]
+    given, local = template.get("metadata") or {}, datetime.fromtimestamp(due, zone).isoformat().replace("+00:00", "Z")
+    metadata = {
+        "name": f"{cron_job['metadata']['name']}-{due // 60}",
+        "labels": given.get("labels") or {},
+        "annotations": (given.get("annotations") or {}) | {SCHEDULED: local},
+        "ownerReferences": [reference_to(cron_job)],
+    }
+    return {"metadata": metadata, "spec": template["spec"]}
+
+
+def _active(cron_job: Object) -> list[Object]:
+    return cron_job["status"].get("active") or []
+
+
+def _key(cron_job: Object, reference: Object) -> Key:
+    return Key(cron_job["metadata"]["namespace"], reference.get("name", ""))
+
+
+def _with_status(cron_job: Object, **fields: object) -> Object:
+    return cron_job | {"status": {name: each for name, each in (cron_job["status"] | fields).items() if each}}

@@ -1,0 +1,54 @@
+"""The Events that `kubectl describe` shows for workloads and claims."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.impl.client.reports import BURST
+from kubeproof.impl.controllers import all_controllers
+from kubeproof.tests.impl.controllers.bench import Bench, names, new_image, template, workload
+
+CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+
+
+@pytest.fixture
+def bench() -> Bench:
+    return Bench(*all_controllers())
+
+
+def test_rollout(bench: Bench) -> None:
+    bench.create("Deployment", "web", spec=workload(replicas=1))
+    (old,), (pod,) = names(bench.all("ReplicaSet")), names(bench.all("Pod"))
+    bench.patch("Deployment", "web", new_image("app:2"))
+    (new,) = {*names(bench.all("ReplicaSet"))} - {old}
+    steps = [f"up replica set {old} from 0 to 1", f"up replica set {new} from 0 to 1", f"down replica set {old} from 1 to 0"]
+    assert bench.events("Deployment") == [f"ScalingReplicaSet: Scaled {each}" for each in steps]
+    assert {f"SuccessfulCreate: Created pod: {pod}", f"SuccessfulDelete: Deleted pod: {pod}"} < {*bench.events("ReplicaSet")}
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet"])
+def test_a_repeated_failure_is_counted(bench: Bench, kind: str) -> None:
+    bench.create(kind, "web", spec=workload(template=template(priorityClassName="missing")))
+    (event,) = bench.all("Event")
+    assert (event["type"], event["reason"], event["involvedObject"]["kind"]) == ("Warning", "FailedCreate", kind)
+    assert "no PriorityClass with name missing" in event["message"]
+    assert event["count"] > 1
+
+
+def test_a_flood_is_dropped(bench: Bench) -> None:
+    bench.create("ReplicaSet", "web", spec=workload(replicas=BURST + 5))
+    assert len(bench.events("ReplicaSet")) == BURST
+
+
+@pytest.mark.parametrize(("image", "end"), [("done", "Completed"), ("fails", "BackoffLimitExceeded")])
+def test_job(bench: Bench, image: str, end: str) -> None:
+    bench.create("Job", "once", spec={"template": template(image, restartPolicy="Never"), "backoffLimit": 0, "suspend": True})
+    bench.patch("Job", "once", {"spec": {"suspend": False}})
+    assert [each.partition(":")[0] for each in bench.events("Job")] == ["Suspended", "SuccessfulCreate", "Resumed", end]
+    assert {each["count"] for each in bench.all("Event")} == {1}
+
+
+@pytest.mark.parametrize(("name", "reason"), [("", "FailedBinding"), ("fast", "ProvisioningFailed")])
+def test_a_claim_says_what_it_waits_for(bench: Bench, name: str, reason: str) -> None:
+    bench.create("PersistentVolumeClaim", "data", spec=CLAIM | {"storageClassName": name})
+    assert [each["reason"] for each in bench.all("Event")] == [reason]
