@@ -269,6 +269,9 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             ended = run_command(command, inherited | cluster.environment)
         if ended.was_interrupted:
             return ended.code
+        if not cluster.has_requests():
+            click.echo("kubeproof serve: the command has sent no request, so there is no Run to check", err=True)
+            return ended.code
         result = check_file(str(cluster.run), None, Limits())
     click.echo("\n".join(check_lines(result if options.out else replace(result, subject="the recorded Run"))), err=True)
     return ended.code or exit_code([result.verdict])

@@ -27,6 +27,11 @@ class Cluster(NamedTuple):
         """The variables with which clients and controller-runtime's envtest use this cluster."""
         return {"KUBECONFIG": str(self.kubeconfig), "USE_EXISTING_CLUSTER": "true"}
 
+    def has_requests(self) -> bool:
+        """Whether the Run has more than its header."""
+        with self.run.open("rb") as file:
+            return bool(file.readline() and file.read(1))
+
 
 @contextmanager
 def running(options: Options, run_file: Path) -> Iterator[Cluster]:

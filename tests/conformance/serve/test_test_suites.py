@@ -79,6 +79,11 @@ def test_a_run_that_is_violated_fails_a_command_that_has_succeeded(tmp_path: Pat
     assert "VIOLATED" in result.output
 
 
+def test_a_command_that_sends_no_request_keeps_its_exit_code() -> None:
+    result = CliRunner().invoke(serve, ["--api-only", "--", "true"], standalone_mode=False)
+    assert (result.return_value, "no Run to check" in result.output) == (0, True)
+
+
 def test_a_signal_stops_the_command_its_children_and_the_cluster() -> None:
     script = '(trap "" TERM; echo $KUBECONFIG; exec sleep 600) & wait'
     command = [server.PROGRAM, "serve", "--api-only", "--", "sh", "-c", script]
