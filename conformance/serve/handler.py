@@ -1,25 +1,34 @@
-"""Answers the requests of all clients, one after the other. What a request changes is saved before it is answered."""
+"""Answers the requests of all clients, one after the other. What a request changes is saved before it is answered.
+
+While a request waits for webhooks, others are answered: a webhook may be a client, too.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import count
+from typing import Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import rejected
+from kubeproof.conformance.serve.webhook_client import Destinations, WebhookClient
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.errors import internal_error
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.apiserver.storage import compact
+from kubeproof.impl.apiserver.storage import Operation, compact
 from kubeproof.impl.apiserver.watch import Event, Watch
+from kubeproof.impl.apiserver.webhook_calls import Calls, Result, Webhooks, until_calls
 
 LATE_S = 3
 """Longest wait of a client for a version that the store has not reached (apiserver, pkg/storage/cacher/watch_cache.go)."""
 LATE_LOOKS = 30
+REQUEST_S = 34
+"""Longest time of a request that waits for webhooks (apiserver, pkg/endpoints/handlers/rest.go)."""
 
 
 class Clock:
@@ -45,23 +54,73 @@ class Handler:
     acknowledged, so from then on no client gets a state or an event.
     """
 
-    def __init__(self, server: Alone, clock: Clock, save: Callable[[], None], recording: Recording) -> None:
+    def __init__(
+        self, server: Alone, clock: Clock, save: Callable[[], None], recording: Recording, webhooks: WebhookClient | None = None
+    ) -> None:
         self._server, self._clock, self._save, self._recording = server, clock, save, recording
+        self._webhooks = webhooks or WebhookClient(Destinations())
+        self._waiting: dict[int, asyncio.Task[Response]] = {}
+        """The requests and watches that wait for webhooks."""
         self._numbers = count()
         self._failure: InvalidInput | None = None
         self._has_failed = asyncio.Event()
 
     def handle(self, request: Request) -> tuple[int, Response]:
-        """Answer a request. Returns its number, too, by which a Run connects what belongs together."""
+        """Answer a request at once, without webhooks. Returns its number, too, by which a Run connects what belongs together."""
+        number, response = self._begun(request, Webhooks.SKIPPED)
+        assert isinstance(response, Response)
+        return number, response
+
+    def begin(self, request: Request) -> tuple[int, Response | asyncio.Task[Response]]:
+        """As `handle`, with webhooks. If it has to wait for one, a task has the response. Only a running server can wait."""
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            return self.handle(request)
+        return self._begun(request, Webhooks.CALLED)
+
+    def _begun(self, request: Request, webhooks: Webhooks) -> tuple[int, Response | asyncio.Task[Response]]:
         number = next(self._numbers)
         if self._failure is None:
             with self._writing():
                 now = self._clock.read()
-                response = self._response(request)
-                self._recording.request(number, now, rejected(request) if response.code == 401 else request)
-                self._recording.response(number, response)
-                return number, response
-        return number, Response(500, internal_error(str(self._failure)).status())
+                operation = self._server.api.handle(request, self._server.context(webhooks))
+                found = self._advanced(operation, None, f"{request.method} {request.path}")
+                shown = rejected(request) if isinstance(found, Response) and found.code == 401 else request
+                self._recording.request(number, now, shown, skips_webhooks=webhooks is Webhooks.SKIPPED)
+                if isinstance(found, Calls):
+                    return number, self._wait(number, operation, found)
+                self._recording.response(number, found)
+                return number, found
+        return number, self._failed()
+
+    def _failed(self) -> Response:
+        return Response(500, internal_error(str(self._failure)).status())
+
+    def _wait(self, number: int, operation: Operation[Any], calls: Calls) -> asyncio.Task[Response]:
+        self._recording.calls(number, calls)
+        self._waiting[number] = task = asyncio.create_task(self._finished(number, operation, calls))
+        return task
+
+    async def _finished(self, number: int, operation: Operation[Any], calls: Calls) -> Response:
+        """Make the calls of an operation until it ends. That for a watch ends without a response."""
+        end = asyncio.get_running_loop().time() + REQUEST_S
+        try:
+            while True:
+                results = await self._webhooks.results(calls, end)
+                if self._failure is None:
+                    with self._writing():
+                        self._recording.results(number, calls, results)
+                        found = self._advanced(operation, results, f"request {number}")
+                        if not isinstance(found, Calls):
+                            if found is not None:
+                                self._recording.response(number, found)
+                            return found or Response(200)
+                        self._recording.calls(number, calls := found)
+                        continue
+                return self._failed()
+        finally:
+            del self._waiting[number]
 
     def require_intact(self) -> None:
         """Raise InvalidInput if a file could not be written."""
@@ -73,16 +132,17 @@ class Handler:
         await self._has_failed.wait()
         self.require_intact()
 
-    def _response(self, request: Request) -> Response:
+    def _advanced(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
+        """Take an operation to its end, or to its next calls."""
         try:
-            response = self._server.handle(request)
+            found = self._server.run(until_calls(operation, results))
         except InvalidInput:  # the store also saves by itself, when much has changed
             raise
         except Exception as error:
-            note_error(f"{request.method} {request.path}", error)
-            response = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
+            note_error(name, error)
+            found = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
         self._save()
-        return response
+        return found
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
@@ -93,11 +153,15 @@ class Handler:
             self._has_failed.set()
 
     async def answer(self, request: Request) -> tuple[int, Response]:
-        """As `handle`. A request for a version that the store has not reached waits for it, but not for long."""
-        number, response = self.handle(request)
+        """As `begin`. A request for a version that the store has not reached waits for it, but not for long."""
+        number, response = await self._answered(request)
         if response.awaited_version and await self._reaches(response.awaited_version):
-            return self.handle(request)
+            return await self._answered(request)
         return number, response
+
+    async def _answered(self, request: Request) -> tuple[int, Response]:
+        number, found = self._begun(request, Webhooks.CALLED)
+        return number, found if isinstance(found, Response) else await found
 
     async def _reaches(self, version: int) -> bool:
         """Wait for other requests to bring the store to a version. Returns whether it was there in time."""
@@ -113,10 +177,15 @@ class Handler:
             return []
         now = self._clock.read()
         events = watch.take(now)
-        if with_bookmark and not watch.has_ended:
+        behind = watch if isinstance(watch, ConvertedWatch) and watch.is_behind else None
+        if with_bookmark and not watch.has_ended and not behind:
             events.append(watch.bookmark(now))
         with self._writing():
             self._recording.events(number, self._clock.time, events)
+            if behind and number not in self._waiting:
+                operation: Operation[Any] = behind.catch_up()
+                if isinstance(calls := self._advanced(operation, None, f"request {number}"), Calls):
+                    self._wait(number, operation, calls)
         return events
 
     def compact(self, revision: int) -> None:

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
 )
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
+from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 SERVER = "kube-apiserver"
 BODY_MAX = 4 * 1024 * 1024
@@ -34,12 +35,18 @@ class Recording:
         self._writer = RunWriter(file, header) if file else None
         self._begun = time.monotonic()
 
-    def request(self, number: int, now: str, request: Request) -> None:
+    def request(self, number: int, now: str, request: Request, *, skips_webhooks: bool = False) -> None:
         """A request that is about to be answered. `now` is the time as metadata shows it."""
         if self._writer:
             body = shown_body(request.body) if request.body else UNSET
             args = RequestArgs(
-                number=number, time=now, method=request.method, path=request.url, headers=dict(request.headers), body=body
+                number=number,
+                time=now,
+                method=request.method,
+                path=request.url,
+                headers=dict(request.headers),
+                body=body,
+                skips_webhooks=skips_webhooks,
             )
             client = request.headers.get("user-agent", "").partition(" ")[0]
             self._writer.write(run_events.Request(actor=client or "client", time_ms=self._time_ms(), args=args))
@@ -59,6 +66,22 @@ class Recording:
             for event in events:
                 args = WatchEventArgs(number=number, time=now, type=event.type, object=event.object)
                 self._writer.write(run_events.WatchEvent(actor=SERVER, time_ms=self._time_ms(), args=args))
+
+    def calls(self, number: int, calls: Iterable[Call]) -> None:
+        """The calls of webhooks for which a request or a watch waits."""
+        if self._writer:
+            for call in calls:
+                body = msgspec.json.encode(call.review)
+                shown = Raw(body) if len(body) <= BODY_MAX else UNSET
+                args = run_events.WebhookRequestArgs(number=number, webhook=call.webhook, url=call.url, body=shown)
+                self._writer.write(run_events.WebhookRequest(actor=SERVER, time_ms=self._time_ms(), args=args))
+
+    def results(self, number: int, calls: Iterable[Call], results: Iterable[Result]) -> None:
+        """What has become of these calls."""
+        if self._writer:
+            for call, result in zip(calls, results, strict=True):
+                args = run_events.WebhookResponseArgs(number=number, outcome=result.outcome, code=result.code, text=result.text)
+                self._writer.write(run_events.WebhookResponse(actor=call.webhook, time_ms=self._time_ms(), args=args))
 
     def compaction(self, revision: int) -> None:
         """The store forgets the states before a revision."""

@@ -1,0 +1,219 @@
+"""Posts reviews to webhooks. It connects to this machine only, unless other networks are allowed.
+
+Whoever may create a webhook configuration chooses the URL, so each address is checked after its name is resolved, and the
+connection is made to the checked address. The same goes for each redirect.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import socket
+import ssl
+from base64 import b64decode
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from ipaddress import IPv4Network, IPv6Network, ip_address
+from typing import NamedTuple
+from urllib.parse import SplitResult, quote, urljoin, urlsplit
+
+import httptools
+
+from kubeproof.conformance.serve.notes import note
+from kubeproof.impl.apiserver.webhook_calls import SHOWN_MAX, Call, Result, unreachable
+
+RESPONSE_MAX = 3 * 1024 * 1024
+"""Bytes of a response. With its quotes escaped it still fits into a line of a Run."""
+REDIRECTS_MAX = 10
+PORTS = {"http": 80, "https": 443}
+KEPT_IN_PATHS = "/%:@!$&'()*+,;=?"
+
+Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+Resolve = Callable[[str], Awaitable[Sequence[str]]]
+Connect = Callable[..., Awaitable[Streams]]
+
+
+class Destinations(NamedTuple):
+    """The URLs that stand for Services, by NAMESPACE/NAME, and the networks that may be called besides loopback."""
+
+    services: Mapping[str, str] = {}
+    networks: tuple[IPv4Network | IPv6Network, ...] = ()
+
+    def allows(self, address: str) -> bool:
+        """Whether a connection may be made to an IP address."""
+        parsed = ip_address(address)
+        parsed = getattr(parsed, "ipv4_mapped", None) or parsed
+        return parsed.is_loopback or any(parsed in each for each in self.networks)
+
+
+class _Failed(Exception):
+    """The call ends without a response."""
+
+
+class _Response:
+    """Collects what the parser of HTTP finds."""
+
+    def __init__(self) -> None:
+        self.parser = httptools.HttpResponseParser(self)
+        self.location, self.body = "", bytearray()
+        self.is_complete = self.has_length = self.has_head = False
+
+    def on_header(self, name: bytes, value: bytes) -> None:
+        self.has_length |= name.lower() in (b"content-length", b"transfer-encoding")
+        if name.lower() == b"location":
+            self.location = value.decode("latin-1")
+
+    def on_headers_complete(self) -> None:
+        self.has_head = True
+
+    def on_body(self, body: bytes) -> None:
+        self.body += body
+
+    def on_message_complete(self) -> None:
+        self.is_complete = self.parser.get_status_code() >= 200
+
+
+async def _addresses(host: str) -> Sequence[str]:
+    found = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    return [str(each[4][0]) for each in found]
+
+
+class WebhookClient:
+    """Makes calls, each on a connection of its own."""
+
+    def __init__(
+        self, destinations: Destinations, resolve: Resolve = _addresses, connect: Connect = asyncio.open_connection
+    ) -> None:
+        self._destinations, self._resolve, self._connect = destinations, resolve, connect
+        self._noted: set[str] = set()
+
+    async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
+        """Make calls at the same time, but not beyond a time of the running loop. Whatever goes wrong is a result, too."""
+        if asyncio.get_running_loop().time() < end:
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(end):
+                    return await asyncio.gather(*map(self._result, calls))
+        return [Result("late", "the request has no time left") for _ in calls]
+
+    async def _result(self, call: Call) -> Result:
+        if call.service and call.service not in self._destinations.services:
+            return unreachable(call) if call.is_service_missing else self._skipped(call)
+        try:
+            async with asyncio.timeout(call.timeout_s):
+                return await self._posted(call)
+        except TimeoutError:
+            return Result("failed", "context deadline exceeded")
+        except ssl.SSLCertVerificationError as error:
+            return Result("failed", f"tls: failed to verify certificate: {error.verify_message}")
+        except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
+            return Result("failed", f"malformed HTTP response: {error}")
+        except (_Failed, OSError, ValueError) as error:
+            return Result("failed", str(error) or "connection closed")
+
+    def _skipped(self, call: Call) -> Result:
+        reason = f"no container runs behind Service {call.service}; run the webhook yourself, with --service {call.service}=URL"
+        self._note_once(f'webhook "{call.webhook}" is skipped: {reason}')
+        return Result("skipped", reason)
+
+    def _note_once(self, text: str) -> None:
+        if text not in self._noted:
+            self._noted.add(text)
+            note(text)
+
+    async def _posted(self, call: Call) -> Result:
+        first = url = urlsplit(call.url)
+        names = [first.hostname or ""]
+        if call.service:
+            given = urlsplit(self._destinations.services[call.service])
+            first = url = given._replace(path=given.path.rstrip("/") + url.path, query=url.query)
+            names.append(given.hostname or "")
+        body = json.dumps(call.review, separators=(",", ":")).encode()
+        for _ in range(REDIRECTS_MAX):
+            is_first = url.netloc == first.netloc
+            streams = await self._connected(url, names if is_first else [url.hostname or ""], call, is_first)
+            response = await _exchanged(streams, url, body)
+            code = response.parser.get_status_code()
+            if code not in (301, 302, 303, 307, 308) or not response.location:
+                return Result("responded", _text(response.body), code)
+            url, body = urlsplit(urljoin(url.geturl(), response.location)), body if code >= 307 else b""
+            if url.scheme not in ("https", first.scheme) or not url.hostname:
+                raise _Failed(f"redirect to {response.location[:SHOWN_MAX]!r}: expected an https URL")
+        raise _Failed(f"stopped after {REDIRECTS_MAX} redirects")
+
+    async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
+        """A connection to the first address that accepts one. The certificate must be valid for one of the names."""
+        host, port = url.hostname or "", url.port or PORTS[url.scheme]
+        found = await self._resolve(host)
+        allowed = [each for each in found if self._destinations.allows(each)]
+        if not allowed:
+            reason = f"{host} ({', '.join(found)}) is not on this machine; allow its network with --webhook-network"
+            self._note_once(f'webhook "{call.webhook}" is not called: {reason}')
+            raise _Failed(reason)
+        errors: list[OSError] = []
+        for address in allowed:
+            # The caBundle of a Service's webhook is usually filled in by an injector, which does not run here.
+            is_trusted = bool(call.service) and is_first and not call.ca_bundle and ip_address(address).is_loopback
+            for name in names:
+                tls = {"ssl": _tls(call.ca_bundle, is_trusted), "server_hostname": name} if url.scheme == "https" else {}
+                try:
+                    return await self._connect(address, port, **tls)
+                except OSError as error:
+                    errors.append(error)
+        if shown := next((each for each in errors if isinstance(each, ssl.SSLError)), None):
+            raise shown
+        problem = "connection refused" if isinstance(errors[0], ConnectionRefusedError) else str(errors[0]) or "EOF"
+        raise _Failed(f"dial tcp {allowed[0]}:{port}: connect: {problem}")
+
+
+@lru_cache(32)
+def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
+    """Verifies as Go does: any certificate of the bundle may end a chain, and a common name is no name of a host."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    context.hostname_checks_common_name = False
+    if is_trusted:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    elif not ca_bundle:
+        context.load_default_certs()
+    else:
+        try:
+            context.load_verify_locations(cadata=b64decode(ca_bundle).decode("ascii", "ignore"))
+        except (ssl.SSLError, ValueError):
+            raise _Failed("unable to load root certificates: unable to parse bytes as PEM block") from None
+    return context
+
+
+async def _exchanged(streams: Streams, url: SplitResult, body: bytes) -> _Response:
+    """Send a request, read its response, and close the connection. Without a body the request is a GET."""
+    reader, writer = streams
+    response, size = _Response(), 0
+    try:
+        path = quote((url.path or "/") + (url.query and f"?{url.query}"), KEPT_IN_PATHS)
+        head = (
+            f"{'POST' if body else 'GET'} {path} HTTP/1.1\r\nHost: {quote(url.netloc, '[]:')}\r\n"
+            "User-Agent: kube-apiserver-admission\r\nAccept: application/json, */*\r\nContent-Type: application/json\r\n"
+            f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+        )
+        writer.write(head.encode() + body)
+        while not response.is_complete:
+            data = await reader.read(1 << 16)
+            if not data:
+                if response.has_length or not response.has_head:
+                    raise _Failed("unexpected EOF")
+                break
+            if (size := size + len(data)) > RESPONSE_MAX:
+                raise _Failed(f"the response has more than {RESPONSE_MAX} bytes")
+            response.parser.feed_data(data)
+    finally:
+        writer.transport.abort()
+    return response
+
+
+def _text(body: bytes | bytearray) -> str:
+    """The body; only its beginning if it is no JSON, which nobody reads further."""
+    try:
+        json.loads(text := body.decode())
+    except (ValueError, RecursionError):
+        return body[:SHOWN_MAX].decode(errors="replace")
+    return text
