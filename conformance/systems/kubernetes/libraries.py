@@ -13,6 +13,9 @@ if TYPE_CHECKING:
 
 MACROS = "extensions: [{name: optional}, {name: lists}, {name: two-var-comprehensions}]"
 """The extensions of CEL that Kubernetes has and that add syntax."""
+TOO_DEEP = (
+    "kubeproof reads 32 levels of nesting, and Kubernetes 250: group long chains such as a + b + c + d as (a + b) + (c + d)"
+)
 VALUE_OF_ANY = 2
 
 
@@ -28,6 +31,8 @@ class _Installed:
         try:
             parsed = _parser().compile(text, disable_check=True).serialize()
         except (RuntimeError, TypeError) as error:  # TypeError: the text is not Unicode
+            if str(error).startswith("CANCELLED: Expression recursion"):
+                raise ValueError(TOO_DEEP) from None
             raise ValueError(str(error).removeprefix("INVALID_ARGUMENT: ").removesuffix(" [INVALID_ARGUMENT]")) from None
         return as_data(dict(read_fields(parsed))[VALUE_OF_ANY])
 

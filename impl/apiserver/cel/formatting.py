@@ -9,14 +9,21 @@ from typing import Any
 
 from kubeproof.impl.apiserver.cel import times
 from kubeproof.impl.apiserver.cel.standard import double_text
-from kubeproof.impl.apiserver.cel.types import Type
+from kubeproof.impl.apiserver.cel.types import NAMED, Type
 from kubeproof.impl.apiserver.cel.values import Duration, EvaluationError, Timestamp, type_of
 
 CLAUSE = re.compile(r"%%|%(?:\.([0-9]{1,3}))?(.?)", re.DOTALL)
 WHOLE = ("int", "uint")
-TAKES = {"d": WHOLE, "o": WHOLE, "b": (*WHOLE, "bool"), "f": ("double", "string"), "e": ("double", "string")}
+TAKES: dict[str, tuple[str, ...]] = {
+    "d": WHOLE,
+    "o": WHOLE,
+    "b": (*WHOLE, "bool"),
+    "f": ("double", "string"),
+    "e": ("double", "string"),
+}
 TAKES |= dict.fromkeys("xX", (*WHOLE, "string", "bytes"))
-"""The types that each verb takes; %s takes all."""
+TAKES["s"] = tuple(name for name in NAMED if not name.startswith(("net.", "optional")))
+"""The types that each verb takes."""
 ESCAPES = str.maketrans(dict(zip('\a\b\f\n\r\t\v\\"', ["\\" + each for each in 'abfnrtv\\"'], strict=True)))
 
 
@@ -33,9 +40,9 @@ def check_clauses(text: str, types: list[Type], *, is_exact: bool) -> None:
     if is_exact and len(verbs) < len(types):
         raise EvaluationError(f"too many arguments supplied to string.format (expected {len(verbs)}, got {len(types)})")
     for verb, given in zip(verbs, types, strict=False):
-        if verb != "s" and verb not in TAKES:
+        if verb not in TAKES:
             raise EvaluationError(f'could not parse formatting clause: unrecognized formatting clause "{verb}"')
-        if verb != "s" and given.name not in (*TAKES[verb], "dyn"):
+        if given.name not in (*TAKES[verb], "dyn"):
             raise EvaluationError(f"error during formatting: %{verb} cannot be used on {given}")
 
 
@@ -68,7 +75,7 @@ def _number(verb: str, precision: int, value: float | str) -> str:
         return f"{number:,.{precision}f}"
     digits, _, exponent = f"{number:e}".partition("e")
     raised = exponent.removeprefix("+").translate(str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹"))
-    return f"{digits}\u202f×\u202f10{raised}".rjust(precision)
+    return f"{digits}×10{raised}".rjust(precision)
 
 
 def _text(value: Any) -> str:

@@ -35,16 +35,19 @@ class Url:
     cel_type: ClassVar[Type] = Type("kubernetes.URL")
 
 
-def parse_request_uri(text: str) -> Url:
-    """Read an absolute URL or an absolute path, as Go's url.ParseRequestURI does. It knows no fragments."""
+def parse_request_uri(text: str, *, needs_scheme: bool = True) -> Url:
+    """Read an absolute URL or an absolute path, as Go's url.ParseRequestURI does. It knows no fragments.
+
+    With `needs_scheme`, //a/b is a path and has no host.
+    """
     found = None if re.search(r"[\0-\x1f\x7f]", text) else URL.fullmatch(text)
     scheme, authority, path, query = found.groups("") if found else ("",) * 4
-    if not scheme and text.startswith("//"):
+    if not scheme and text.startswith("//" if needs_scheme else "///"):
         authority, path = "", f"//{authority}{path}"
     is_opaque = scheme and not path.startswith("/")
     host = AUTHORITY.fullmatch(authority)
-    is_absolute = scheme or path.startswith("/") or text == "*"
-    if not (found and host and is_absolute) or (host[4] is None and ":" in (host[3] or "")):
+    is_absolute = scheme or text.startswith("/") or text == "*"
+    if not (found and host and is_absolute) or (host[4] is None and ":" in (host[3] or "")) or ":" not in (host[2] or ":"):
         raise EvaluationError(f'URL parse error during conversion from string: parse "{text}": invalid URI for request')
     if WRONG_ESCAPE.search(authority if is_opaque else authority + path):
         raise EvaluationError(f'URL parse error during conversion from string: parse "{text}": invalid URL escape')
@@ -53,7 +56,7 @@ def parse_request_uri(text: str) -> Url:
 
 def _url(text: str) -> Url:
     parse_request_uri(text)
-    return parse_request_uri(text.partition("#")[0])
+    return parse_request_uri(text.partition("#")[0], needs_scheme=False)
 
 
 def _escaped_path(url: Url) -> str:

@@ -124,7 +124,9 @@ _NAMES = {"dns1123Label": names.LABEL, "dns1123Subdomain": names.SUBDOMAIN, "dns
 FORMATS = {
     **{name: Format(each.problem) for name, each in _NAMES.items()},
     **{f"{name}Prefix": _prefix(each) for name, each in _NAMES.items()},
-    **{name: _unless(partial(has_format, name=name), f"invalid {name}") for name in ("uuid", "byte", "date", "datetime")},
+    **{name: _unless(partial(has_format, name=name), f"invalid {name}") for name in ("date", "datetime")},
+    "uuid": _unless(partial(has_format, name="uuid"), "does not match the UUID format"),
+    "byte": _unless(partial(has_format, name="byte"), "invalid base64"),
     "qualifiedName": _unless(
         names.is_qualified, "must be a name of at most 63 characters, with an optional DNS subdomain and '/'"
     ),

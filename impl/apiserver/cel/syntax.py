@@ -62,13 +62,27 @@ def _node(data: Any) -> Node:
         case 5:
             return Node("has" if last.get(3) else "select", last[2].decode(), [_node(last[1])])
         case 6:
-            return Node("method" if 1 in last else "call", last[2].decode(), [_node(each) for at, each in fields if at != 2])
+            call = Node("method" if 1 in last else "call", last[2].decode(), [_node(each) for at, each in fields if at != 2])
+            return _exists_one(*call.parts) if _is_exists_one(call) else call
         case 7:
             return Node("list", parts=[_node(each) for at, each in fields if at == 1], optional=tuple(_packed(last.get(2, b""))))
         case 8:
             return _map_or_struct(last.get(1, b"").decode(), [dict(_fields(each)) for at, each in fields if at == 2])
     names = tuple(last[at].decode() for at in (1, 8) if at in last)
     return Node("loop", last[3].decode(), [_node(last[at]) for at in (2, 4, 5, 6, 7)], names=names)
+
+
+def _is_exists_one(call: Node) -> bool:
+    return (call.kind, call.name) == ("method", "exists_one") and [each.kind for each in call.parts[1:-1]] == ["variable"] * 2
+
+
+def _exists_one(elements: Node, key: Node, value: Node, test: Node) -> Node:
+    """Expand the macro with two variables, which the parser knows only as existsOne."""
+    more = Node("call", "_+_", [Node("variable", ACCUMULATOR), Node("literal", value=1)])
+    step = Node("call", "_?_:_", [test, more, Node("variable", ACCUMULATOR)])
+    result = Node("call", "_==_", [Node("variable", ACCUMULATOR), Node("literal", value=1)])
+    parts = [elements, Node("literal", value=0), Node("literal", value=True), step, result]
+    return Node("loop", ACCUMULATOR, parts, names=(key.name, value.name))
 
 
 def _fields(data: bytes) -> list[tuple[int, Any]]:

@@ -38,7 +38,8 @@ def parse_timestamp(text: str) -> Timestamp:
     except ValueError:
         raise EvaluationError(f'invalid RFC 3339 timestamp "{text}"') from None
     assert found
-    return _timestamp((whole - EPOCH) // timedelta(seconds=1) * SECOND + int((found[2] or "")[:9].ljust(9, "0")))
+    nanos = (whole - EPOCH) // timedelta(seconds=1) * SECOND + int((found[2] or "")[:9].ljust(9, "0"))
+    return _timestamp(nanos, found[3] if whole.utcoffset() else "")
 
 
 def duration_text(value: Duration) -> str:
@@ -49,17 +50,18 @@ def duration_text(value: Duration) -> str:
 
 def timestamp_text(value: Timestamp) -> str:
     """Write a time in the format of RFC 3339."""
-    return f"{_local(value).replace(tzinfo=None).isoformat(timespec='seconds')}{_fraction(value.nanos % SECOND)}Z"
+    whole = _local(value, value.zone).replace(tzinfo=None).isoformat(timespec="seconds")
+    return f"{whole}{_fraction(value.nanos % SECOND)}{value.zone or 'Z'}"
 
 
 def _fraction(nanos: int) -> str:
     return f".{nanos:09}".rstrip("0") if nanos else ""
 
 
-def _timestamp(nanos: int) -> Timestamp:
+def _timestamp(nanos: int, zone: str = "") -> Timestamp:
     if nanos // SECOND not in SECONDS:
         raise EvaluationError("timestamp overflow")
-    return Timestamp(nanos)
+    return Timestamp(nanos, zone)
 
 
 def _zone(name: str) -> tzinfo:
@@ -106,10 +108,10 @@ FUNCTIONS = (
     declare("string(duration) -> string", duration_text),
     declare("string(timestamp) -> string", timestamp_text),
     declare("_+_(duration, duration) -> duration", lambda a, b: Duration(integer(a.nanos + b.nanos))),
-    declare("_+_(duration, timestamp) -> timestamp", lambda a, b: _timestamp(a.nanos + b.nanos)),
-    declare("_+_(timestamp, duration) -> timestamp", lambda a, b: _timestamp(a.nanos + b.nanos)),
+    declare("_+_(duration, timestamp) -> timestamp", lambda a, b: _timestamp(a.nanos + b.nanos, b.zone)),
+    declare("_+_(timestamp, duration) -> timestamp", lambda a, b: _timestamp(a.nanos + b.nanos, a.zone)),
     declare("_-_(duration, duration) -> duration", lambda a, b: Duration(integer(a.nanos - b.nanos))),
-    declare("_-_(timestamp, duration) -> timestamp", lambda a, b: _timestamp(a.nanos - b.nanos)),
+    declare("_-_(timestamp, duration) -> timestamp", lambda a, b: _timestamp(a.nanos - b.nanos, a.zone)),
     declare("_-_(timestamp, timestamp) -> duration", lambda a, b: Duration(integer(a.nanos - b.nanos))),
     *[
         declare(f"timestamp . get{name}({zone}) -> int", partial(_part, read))

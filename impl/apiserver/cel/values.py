@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 from kubeproof.impl.apiserver.cel import types
@@ -35,9 +35,10 @@ class Duration:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Timestamp:
-    """A point in time, counted from 1970."""
+    """A point in time, counted from 1970. It is shown in the zone in which it was written."""
 
     nanos: int
+    zone: str = field(default="", compare=False)
     cel_type: ClassVar[Type] = types.TIMESTAMP
 
 

@@ -5,9 +5,7 @@ In the real server controllers do this a moment later (apiextensions-apiserver, 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any
 
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import SERVER, Admission, Context, Write
@@ -23,17 +21,14 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.apiserver.writes import update
 
-RULES = "x-kubernetes-validations"
 FOLDER = f"/{CUSTOM_RESOURCE_DEFINITION.folder}"
 
 
 class DefinitionLifecycle(Admission):
     """Goes on with a definition after each write of it, and after each deletion of one of its objects."""
 
-    def admit(self, write: Write, context: Context) -> Operation[None]:
+    def admit(self, write: Write, context: Context) -> Operation[None]:  # noqa: ARG002
         strategy = write.target.kind.strategy
-        if strategy is CUSTOM_RESOURCE_DEFINITION.strategy and write.value is not None and not write.target.subresource:
-            context.warnings.extend(_left_out(write.value["spec"]))
         if isinstance(strategy, CustomStrategy) and strategy.is_ending and write.value is not None and write.old is None:
             message = "create not allowed while custom resource definition is terminating"
             raise ApiError(405, "MethodNotAllowed", message)
@@ -51,18 +46,6 @@ class DefinitionLifecycle(Admission):
             if write.value is None or write.value["metadata"].get("deletionTimestamp"):  # others may want its names
                 for other in (yield from _definitions()):
                     yield from _go_on(other["metadata"]["name"], context)
-
-
-def _left_out(spec: Object) -> Iterator[str]:
-    """Parts of a definition that this server ignores."""
-    if _has_rules(spec["versions"]):
-        yield f"this server does not check the rules in {RULES}"
-
-
-def _has_rules(value: Any) -> bool:
-    if isinstance(value, list):
-        return any(map(_has_rules, value))
-    return isinstance(value, dict) and (RULES in value or any(map(_has_rules, value.values())))
 
 
 def _definitions() -> Operation[tuple[Object, ...]]:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
 from kubeproof.impl.apiserver.custom import embedded, list_types, selectable, structural
 from kubeproof.impl.apiserver.custom.conformity import Conformity
@@ -12,10 +13,13 @@ from kubeproof.impl.apiserver.custom.definition import condition
 from kubeproof.impl.apiserver.custom.structural import Schema
 from kubeproof.impl.apiserver.custom.versions import Versions
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, quoted
-from kubeproof.impl.apiserver.libraries import Libraries
+from kubeproof.impl.apiserver.libraries import Libraries, warn_of_skipped
 from kubeproof.impl.apiserver.names import STANDARD_FINALIZERS
 from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, ScaledFields, Strategy
+
+if TYPE_CHECKING:
+    from kubeproof.impl.apiserver.custom.rules.validation import Rules
 
 
 class CustomStrategy(Strategy):
@@ -41,6 +45,7 @@ class CustomStrategy(Strategy):
             self.scaled_fields = ScaledFields(*[place.removeprefix(".") for place in places])
             self.actions = ("scale",)
         self.schema: Schema = version["schema"]["openAPIV3Schema"]
+        self._rules: Rules | None = None
         self._api_version = f"{spec['group']}/{version['name']}"
         self._versions = Versions(definition)
         self.converted_versions = self._versions if self._versions.webhook else None
@@ -81,9 +86,27 @@ class CustomStrategy(Strategy):
         if value["kind"] != self.names["kind"]:
             return [invalid_value("kind", value["kind"], f"must be {self.names['kind']}")]
         causes = [*self._schema_problems(value, old, subresource, libraries, warnings)]
+        if self._has_rules:
+            causes += self._broken_rules(value, old, causes, libraries, warnings)
         if not causes:
             warnings += _finalizer_warnings(value, old)
         return causes
+
+    @cached_property
+    def _has_rules(self) -> bool:
+        return structural.has_rules(self.schema)
+
+    def _broken_rules(
+        self, value: Object, old: Object | None, others: list[Cause], libraries: Libraries | None, warnings: list[str]
+    ) -> list[Cause]:
+        if libraries is None:
+            warn_of_skipped(warnings, "the rules of the schema")
+            return []
+        if self._rules is None:
+            from kubeproof.impl.apiserver.custom.rules import validation
+
+            self._rules = validation.Rules(self.schema, libraries, is_resource=True)
+        return self._rules.of_object(value, old, others, warnings)
 
     def _schema_problems(
         self, value: Object, old: Object | None, subresource: str, libraries: Libraries | None, warnings: list[str]

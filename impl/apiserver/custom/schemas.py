@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.custom import structure
-from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, OPEN, Schema
+from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, OPEN, Schema, has_rules
 from kubeproof.impl.apiserver.custom.structure import COMBINATIONS
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.libraries import Libraries, warn_of_skipped
@@ -20,10 +20,17 @@ def problems(schema: Schema, field: str, libraries: Libraries | None, warnings: 
     if schema.get("nullable"):
         yield forbidden_field(f"{field}.nullable", "nullable cannot be true at the root")
     unsupported, causes = [*_unsupported(schema, field)], [*_problems(schema, field, is_root=True)]
+    unsound: list[Cause] = []
     if not unsupported:
         unstructured = [*structure.problems(schema, field), *_wrong_patterns(schema, field, libraries, warnings)]
-        yield from unstructured or structure.wrong_defaults(schema, field, libraries, warnings)
-    yield from unsupported + causes
+        unsound = unstructured or [*structure.wrong_defaults(schema, field, libraries, warnings)]
+    yield from unsound + unsupported + causes
+    if has_rules(schema) and libraries is None:
+        warn_of_skipped(warnings, "the rules of the schema")
+    elif has_rules(schema) and libraries is not None:
+        from kubeproof.impl.apiserver.custom.rules import definitions
+
+        yield from definitions.problems(schema, field, libraries, causes, is_sound=not unsupported and not unsound)
 
 
 def _wrong_patterns(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:

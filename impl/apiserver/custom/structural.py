@@ -11,12 +11,19 @@ Schema = dict[str, Any]
 META = ("apiVersion", "kind", "metadata")
 MIXED, OPEN, EMBEDDED = (f"x-kubernetes-{name}" for name in ("int-or-string", "preserve-unknown-fields", "embedded-resource"))
 LIST_TYPE, MAP_TYPE, KEYS = (f"x-kubernetes-{name}" for name in ("list-type", "map-type", "list-map-keys"))
+RULES = "x-kubernetes-validations"
 
 
 def of_field(schema: Schema, name: str) -> Schema | None:
     """The schema of a field, or None if there is none."""
     found = schema.get("properties", {}).get(name, schema.get("additionalProperties"))
     return found if isinstance(found, dict) else None
+
+
+def has_rules(schema: Schema) -> bool:
+    """Whether a schema, or one inside it, has rules in CEL."""
+    inner = (*schema.get("properties", {}).values(), schema.get("items"), schema.get("additionalProperties"))
+    return bool(schema.get(RULES)) or any(has_rules(each) for each in inner if isinstance(each, dict))
 
 
 def prune(value: Any, schema: Schema, *, is_resource: bool = True) -> list[str]:

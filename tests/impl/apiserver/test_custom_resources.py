@@ -148,11 +148,10 @@ def test_versions_show_the_same_objects(client: Client) -> None:
     assert client.get(f"{CLOCKS}/a")["apiVersion"] == "example.com/v1"
 
 
-def test_what_is_ignored_is_reported(client: Client) -> None:
-    schema = {"type": "object", "x-kubernetes-validations": [{"rule": "self.a > 1"}]}
-    version = VERSION | {"schema": {"openAPIV3Schema": schema}, "deprecated": True}
+def test_a_deprecated_version_is_reported(client: Client) -> None:
+    version = VERSION | {"deprecated": True}
     bells = definition(version, plural="bells", kind="Bell", shortNames=[])
-    assert [text.split()[-1] for text in warnings(client, DEFINITIONS, bells)] == ["x-kubernetes-validations"]
+    assert warnings(client, DEFINITIONS, bells) == ()
     assert warnings(client, CLOCKS.replace("clocks", "bells"), {"metadata": {"name": "a"}}) == (
         "example.com/v1 Bell is deprecated",
     )
