@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import LABEL_1035, SUBDOMAIN
+from kubeproof.impl.apiserver.registry.webhook_clients import conversion_problems, default_client
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
@@ -49,6 +50,7 @@ class DefinitionStrategy(Strategy):
         names = value["spec"]["names"]
         fill(names, singular=names["kind"].lower(), listKind=names["kind"] and f"{names['kind']}List")
         fill(value["spec"], conversion={"strategy": "None"})
+        default_client((value["spec"]["conversion"].get("webhook") or {}).get("clientConfig"))
 
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {"acceptedNames": {"kind": "", "plural": ""}, "conditions": [], "storedVersions": []}
@@ -140,6 +142,7 @@ def _validated_spec(spec: Object) -> Iterator[Cause]:
     if sum(each["storage"] for each in versions) != 1:
         yield invalid_value("spec.versions", names, "must have exactly one version marked as storage version")
     yield from checks.choice("spec.conversion.strategy", spec["conversion"]["strategy"], ("None", "Webhook"))
+    yield from conversion_problems(spec["conversion"])
     if spec.get("preserveUnknownFields"):
         message = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
         yield invalid_value("spec.preserveUnknownFields", True, message)

@@ -1,6 +1,7 @@
 """All kinds that the API server serves. The files of this folder have their rules, one for a few kinds that belong together."""
 
 from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION
+from kubeproof.impl.apiserver.registry.admission_policy import POLICIES
 from kubeproof.impl.apiserver.registry.config_map import CONFIG_MAP
 from kubeproof.impl.apiserver.registry.controller_revision import CONTROLLER_REVISION
 from kubeproof.impl.apiserver.registry.cron_job import CRON_JOB
@@ -37,9 +38,13 @@ from kubeproof.impl.apiserver.registry.service import SERVICE
 from kubeproof.impl.apiserver.registry.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.apiserver.registry.stateful_set import STATEFUL_SET
 from kubeproof.impl.apiserver.registry.storage_class import STORAGE_CLASS
+from kubeproof.impl.apiserver.registry.webhook_configuration import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
 from kubeproof.impl.apiserver.strategy import Kind
 
 KINDS: tuple[Kind, ...] = (
+    *POLICIES,
+    MUTATING_WEBHOOKS,
+    VALIDATING_WEBHOOKS,
     *PLAIN,
     *REVIEWS,
     *EVENTS,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, Strategy
+from kubeproof.impl.apiserver.strategy import METADATA, Kind, Strategy
 
 
 def _rules(**attributes: Any) -> Strategy:
@@ -13,27 +13,10 @@ def _rules(**attributes: Any) -> Strategy:
     return rules()
 
 
-class Webhooks(Strategy):
-    """Changes of the webhooks are counted."""
-
-    keeps_generation = True
-    updates_without_version = False
-
-    def is_new_generation(self, value: Object, old: Object, subresource: str) -> bool:  # noqa: ARG002
-        return value.get("webhooks") != old.get("webhooks")
-
-
 STATUS: dict[str, Any] = {"subresources": ("status",), "kept_by_status": METADATA}
-POLICY: dict[str, Any] = {"keeps_generation": True, "updates_without_version": False}
-REGISTRATION, RESOURCE, STORAGE = "admissionregistration.k8s.io", "resource.k8s.io", "storage.k8s.io"
+RESOURCE, STORAGE = "resource.k8s.io", "storage.k8s.io"
 
 PLAIN: tuple[Kind, ...] = (
-    Kind(REGISTRATION, "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", _rules(**POLICY), False),
-    Kind(REGISTRATION, "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", _rules(**POLICY), False),
-    Kind(REGISTRATION, "v1", "MutatingWebhookConfiguration", "mutatingwebhookconfigurations", Webhooks(), False),
-    Kind(REGISTRATION, "v1", "ValidatingWebhookConfiguration", "validatingwebhookconfigurations", Webhooks(), False),
-    Kind(REGISTRATION, "v1", "ValidatingAdmissionPolicy", "validatingadmissionpolicies", _rules(**POLICY, **STATUS), False),
-    Kind(REGISTRATION, "v1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", _rules(**POLICY), False),
     Kind("apiregistration.k8s.io", "v1", "APIService", "apiservices", _rules(**STATUS), False, categories=("api-extensions",)),
     Kind(
         "certificates.k8s.io",
