@@ -43,7 +43,7 @@ class ApiServer:
 
     def __init__(self, caches: WatchCaches, kinds: Iterable[Kind] = KINDS, bugs: Bugs = NO_BUGS, access: Access = OPEN) -> None:
         self.caches = caches
-        self.admission = AllPlugins(caches)
+        self.admission = AllPlugins(caches, lambda: self.directory.kinds)
         self.access = access
         self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
         self._bugs = bugs

@@ -85,7 +85,7 @@ def made(calls: Sequence[Call], webhooks: Webhooks) -> Operation[Sequence[Result
         return cast(Sequence[Result], (yield cast(Any, Calls(calls))))
     if webhooks is Webhooks.UNREACHABLE:
         return [unreachable(each) for each in calls]
-    return [Result("skipped", "this server does not call webhooks here") for _ in calls]
+    return [Result("skipped", "only `kubeproof serve` without --masters calls webhooks, once it is ready") for _ in calls]
 
 
 def unreachable(call: Call) -> Result:
@@ -99,7 +99,7 @@ def unreachable(call: Call) -> Result:
 def review_of(call: Call, result: Result, warnings: list[str]) -> Object | None:
     """The review with which a webhook has responded; None and a warning if it was skipped. Raises CallFailed or ApiError."""
     if result.outcome == "skipped":
-        if (warning := f'webhook "{call.webhook}" was skipped: {result.text}') not in warnings:
+        if (warning := f'kubeproof has skipped the webhook "{call.webhook}": {result.text}') not in warnings:
             warnings.append(warning)
         return None
     if result.outcome == "late":

@@ -11,6 +11,9 @@ from typing import NamedTuple
 from kubeproof.impl.apiserver.admission.default_ingress_class import DefaultIngressClass
 from kubeproof.impl.apiserver.admission.default_storage_class import DefaultStorageClass
 from kubeproof.impl.apiserver.admission.default_toleration_seconds import DefaultTolerationSeconds
+from kubeproof.impl.apiserver.admission.dynamic.param_access import ParamAccess
+from kubeproof.impl.apiserver.admission.dynamic.plugins import CONFIGURED_BY, MutatingAdmission, ValidatingAdmission
+from kubeproof.impl.apiserver.admission.dynamic.review import Kinds
 from kubeproof.impl.apiserver.admission.limit_ranger import LimitRanger
 from kubeproof.impl.apiserver.admission.namespace_lifecycle import NamespaceLifecycle
 from kubeproof.impl.apiserver.admission.node_declared_features import NodeDeclaredFeatureValidator
@@ -42,8 +45,8 @@ class _Steps(NamedTuple):
 class AllPlugins(Admission):
     """The plugins of a server, which has these caches. Each step calls only those that take part in it."""
 
-    def __init__(self, caches: WatchCaches) -> None:
-        self._plugins: tuple[Admission, ...] = (
+    def __init__(self, caches: WatchCaches, kinds: Kinds) -> None:
+        first = (
             CreateOnUpdate(),
             NamespaceLifecycle(caches),
             LimitRanger(caches),
@@ -60,12 +63,20 @@ class AllPlugins(Admission):
             PodTopologyLabels(caches),
             NodeDeclaredFeatureValidator(caches),
             PodResizeValidator(caches),
+        )
+        self._dynamic = mutating, validating = MutatingAdmission(caches, kinds, first), ValidatingAdmission(caches, kinds)
+        self._configurations = [caches.of(each) for each in CONFIGURED_BY]
+        self._plugins: tuple[Admission, ...] = (
+            *first,
+            mutating,
             ServiceAddresses(),
+            ParamAccess(caches, kinds),
+            validating,
             ResourceQuota(caches),
             DefinitionLifecycle(),
             Escalation(caches),
         )
-        self._concerned: dict[str, _Steps] = {}
+        self._concerned: dict[tuple[str, bool], _Steps] = {}
 
     def admit(self, write: Write, context: Context) -> Operation[None]:
         for admit in self._steps(write).admit:
@@ -80,13 +91,17 @@ class AllPlugins(Admission):
             yield from finish(write, context)
 
     def _steps(self, write: Write) -> _Steps:
-        """The steps of the plugins that are called for a resource."""
-        resource = write.target.kind.resource
-        if resource not in self._concerned:
-            plugins = [each for each in self._plugins if not each.resources or resource in each.resources]
-            self._concerned[resource] = _Steps(
+        """The steps of the plugins that are called for a resource. Most clusters have neither webhooks nor policies."""
+        resource, is_configured = write.target.kind.resource, False
+        for cache in self._configurations:
+            is_configured |= not cache.is_empty
+        key = resource, is_configured
+        if key not in self._concerned:
+            plugins = [each for each in self._plugins if is_configured or each not in self._dynamic]
+            plugins = [each for each in plugins if not each.resources or resource in each.resources]
+            self._concerned[key] = _Steps(
                 [each.admit for each in plugins if type(each).admit is not Admission.admit],
                 [each.validate for each in plugins if type(each).validate is not Admission.validate],
                 [each.finish for each in plugins if type(each).finish is not Admission.finish],
             )
-        return self._concerned[resource]
+        return self._concerned[key]

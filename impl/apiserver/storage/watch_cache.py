@@ -108,6 +108,11 @@ class WatchCache:
         return self._keys[begin : bisect_left(self._keys, f"{prefix}{LAST}", begin)]
 
     @property
+    def is_empty(self) -> bool:
+        """Whether it has no object."""
+        return not self._objects
+
+    @property
     def changed_at(self) -> int:
         """The version of the last change; at first, that from which on changes are remembered."""
         return self._recent[-1].version if self._recent else self._since
