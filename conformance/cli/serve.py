@@ -119,6 +119,20 @@ class _Serve(click.Command):
     type=click.Choice(["AlwaysAllow", "RBAC"]),
     help="Whether roles and bindings decide what users and service accounts may do. Default: AlwaysAllow; with COMMAND, RBAC.",
 )
+@click.option(
+    "--service",
+    "services",
+    multiple=True,
+    metavar="NAMESPACE/NAME=URL",
+    help="Call the webhooks of this Service at a URL. Repeatable.",
+)
+@click.option(
+    "--webhook-network",
+    "networks",
+    multiple=True,
+    metavar="CIDR",
+    help="Call webhooks in this network, too. Default: only on loopback. Repeatable.",
+)
 @click.option("--kubeconfig", metavar="FILE", help="Where to write the kubeconfig. Default: a temporary file.")
 @click.option(
     "--address", default="127.0.0.1", show_default=True, metavar="IP", callback=_address, help="The address to listen on."
@@ -154,6 +168,8 @@ def serve(
     api_only: bool,
     without: tuple[str, ...],
     authorization: Authorization | None,
+    services: tuple[str, ...],
+    networks: tuple[str, ...],
     kubeconfig: str | None,
     address: str,
     port: int,
@@ -213,6 +229,7 @@ def serve(
 
     with _extra_needed():
         from kubeproof.conformance.serve import components, server
+    from kubeproof.conformance.serve.destinations import Destinations
     from kubeproof.conformance.serve.manifests import read_manifests
     from kubeproof.impl.node.stand_in import StandIn
 
@@ -221,7 +238,7 @@ def serve(
 
     with configured(config, plugins, Limits()) as configuration:
         options = server.Options(address, port, kubeconfig, data, out, authorization=authorization)
-        options = options._replace(manifests=read_manifests(manifests))
+        options = options._replace(manifests=read_manifests(manifests), webhooks=Destinations.parse(services, networks))
         if not api_only:
             control_plane = partial(components.control_plane, nodes, Random(), configuration, without, rules=rules)
             options = options._replace(components=control_plane, stand_in=StandIn(rules))

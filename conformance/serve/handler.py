@@ -12,10 +12,11 @@ from itertools import count
 from typing import Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import rejected
-from kubeproof.conformance.serve.webhook_client import Destinations, WebhookClient
+from kubeproof.conformance.serve.webhook_client import WebhookClient
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.errors import internal_error
@@ -55,10 +56,15 @@ class Handler:
     """
 
     def __init__(
-        self, server: Alone, clock: Clock, save: Callable[[], None], recording: Recording, webhooks: WebhookClient | None = None
+        self,
+        server: Alone,
+        clock: Clock,
+        save: Callable[[], None],
+        recording: Recording,
+        destinations: Destinations | None = None,
     ) -> None:
         self._server, self._clock, self._save, self._recording = server, clock, save, recording
-        self._webhooks = webhooks or WebhookClient(Destinations())
+        self._webhooks = WebhookClient(destinations or Destinations())
         self._waiting: dict[int, asyncio.Task[Response]] = {}
         """The requests and watches that wait for webhooks."""
         self._numbers = count()

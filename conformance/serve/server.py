@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from random import Random
 from secrets import randbits, token_urlsafe
@@ -19,10 +20,12 @@ from kubeproof.conformance.record.interruption import ended_by_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS, Components
 from kubeproof.conformance.serve.credentials import NAME, certificate, write_kubeconfig
+from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.manifests import Manifest, apply
+from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_run
@@ -56,6 +59,7 @@ class Options(NamedTuple):
     authorization: Authorization = "AlwaysAllow"
     stand_in: StandIn | None = None
     manifests: Sequence[Manifest] = ()
+    webhooks: Destinations = Destinations()
 
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
@@ -83,13 +87,14 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access)
         save = journal.sync if journal else _nothing
         save()
-        handler = Handler(alone, clock, save, recording)
+        handler = Handler(alone, clock, save, recording, options.webhooks)
         url = url_of(listener)
         identity = certificate(options.address, datetime.now(UTC))
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
-        components = Components(options.components(identity.certificate.decode()), handler, time.time)
+        starts = [partial(Pausing, each, handler) for each in options.components(identity.certificate.decode())]
+        components = Components(starts, handler, time.time)
         for _ in components.sync():
             pass
         for manifest in options.manifests:

@@ -11,15 +11,15 @@ import json
 import socket
 import ssl
 from base64 import b64decode
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import lru_cache
-from ipaddress import IPv4Network, IPv6Network, ip_address
-from typing import NamedTuple
+from ipaddress import ip_address
 from urllib.parse import SplitResult, quote, urljoin, urlsplit
 
 import httptools
 
+from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.notes import note
 from kubeproof.impl.apiserver.webhook_calls import SHOWN_MAX, Call, Result, unreachable
 
@@ -32,19 +32,6 @@ KEPT_IN_PATHS = "/%:@!$&'()*+,;=?"
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 Resolve = Callable[[str], Awaitable[Sequence[str]]]
 Connect = Callable[..., Awaitable[Streams]]
-
-
-class Destinations(NamedTuple):
-    """The URLs that stand for Services, by NAMESPACE/NAME, and the networks that may be called besides loopback."""
-
-    services: Mapping[str, str] = {}
-    networks: tuple[IPv4Network | IPv6Network, ...] = ()
-
-    def allows(self, address: str) -> bool:
-        """Whether a connection may be made to an IP address."""
-        parsed = ip_address(address)
-        parsed = getattr(parsed, "ipv4_mapped", None) or parsed
-        return parsed.is_loopback or any(parsed in each for each in self.networks)
 
 
 class _Failed(Exception):
