@@ -63,7 +63,7 @@ class Conformity:
             if (types or format_) and not _has_type(value, types, format_):
                 found.causes.append(_wrong_type(path, TYPES[type(value)], ",".join(types) or format_))
             found.matches = 4 + (2 - len(found.causes) if types or format_ else 0) + (not isinstance(value, bool))
-            self._combine(found, value, schema, path, old)
+            self._combine(found, value, schema, path)
         if isinstance(value, str):
             found.causes += self._of_text(value, schema, path, format_)
             found.matches += bool(format_)
@@ -133,7 +133,8 @@ class Conformity:
                 found.causes.append(invalid_value(path, name, f"{prefix}{name} in body is a forbidden property"))
         found.causes += [required(prefix + name) for name in schema.get("required", ()) if name not in value]
 
-    def _combine(self, found: Findings, value: Any, schema: Schema, path: str, old: Correlation | None) -> None:
+    def _combine(self, found: Findings, value: Any, schema: Schema, path: str) -> None:
+        """Inside of allOf, anyOf, oneOf and not, unchanged fields have to be valid, too."""
         for name, wanted in (
             ("anyOf", "at least one schema"),
             ("oneOf", "one and only one schema"),
@@ -141,13 +142,13 @@ class Conformity:
         ):
             if name not in schema:
                 continue
-            results = [self._findings(value, each, path, old) for each in schema[name]]
+            results = [self._findings(value, each, path, None) for each in schema[name]]
             valid = [each for each in results if not each.causes]
             if not {"anyOf": valid, "oneOf": len(valid) == 1, "allOf": len(valid) == len(results)}[name]:
                 found.causes.append(invalid_value(self._root, "", f'"{path}" must validate {wanted} ({name})'))
             for each in results if name == "allOf" else valid[:1] or [max(results, key=lambda each: each.matches)]:
                 found.add(each)
-        if "not" in schema and not self._findings(value, schema["not"], path, old).causes:
+        if "not" in schema and not self._findings(value, schema["not"], path, None).causes:
             found.causes.append(invalid_value(self._root, "", f'"{path}" must not validate the schema (not)'))
 
 

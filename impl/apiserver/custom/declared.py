@@ -22,20 +22,20 @@ TYPES = {
 }
 
 
-def mismatches(value: Any, schema: Schema, path: str = "") -> Iterator[str]:
+def mismatches(value: Any, schema: Schema, path: str = "", *, is_open: bool = False) -> Iterator[str]:
     """The fields that a schema lacks, or that have another type. An object without properties may have any field."""
-    kind = schema.get("type")
+    kind, is_open = schema.get("type"), is_open or schema.get(OPEN, False)
     if value is not None and kind and type(value) not in TYPES[kind]:
         yield f"{path}: expected {kind}, got {quoted(value)}"
     elif isinstance(value, list):
         for number, each in enumerate(value):
-            yield from mismatches(each, schema.get("items", {}), f"{path}[{number}]")
+            yield from mismatches(each, schema.get("items", {}), f"{path}[{number}]", is_open=is_open)
     elif isinstance(value, dict):
-        is_closed = "properties" in schema and not schema.get(OPEN) and not schema.get("additionalProperties")
+        has_others = schema.get("additionalProperties", is_open or "properties" not in schema)
         for name, each in value.items():
             if name in META and (not path or schema.get(EMBEDDED)):
                 continue
             if (inner := of_field(schema, name)) is not None:
                 yield from mismatches(each, inner, f"{path}.{name}")
-            elif is_closed:
+            elif not has_others:
                 yield f"{path}.{name}: {UNDECLARED}"

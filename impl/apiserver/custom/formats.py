@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable, Mapping
 from datetime import date
 from ipaddress import ip_address, ip_interface
+from string import digits
+from unicodedata import category
 
 from kubeproof.impl.apiserver.custom.structural import MIXED, Schema
 from kubeproof.impl.apiserver.names import LABEL, SUBDOMAIN
@@ -14,19 +16,26 @@ UUID = "(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?%s[0-9a-f]{3}-?%s[0-9a-f]{3}-?[0-9a-f]{12}
 UNIT = "[nuµm]?s|[mhdw]|hr|wk|(?:nano|micro|milli|sec|min|hour|day|week)[a-zµ]*"
 COLOUR = r"\s*(?:1?[1-9]?\d|10\d|2[0-4]\d|25[0-5])\s*"
 CARD = re.compile(r"4\d{12}(\d{3})?|5[1-5]\d{14}|6(011|5\d\d)\d{12}|3[47]\d{13}|3(0[0-5]|[68]\d)\d{11}|(2131|1800|35\d{3})\d{11}")
+ATOMS = r'[^\s()<>\[\]:;@\\,."]++(?:\.[^\s()<>\[\]:;@\\,."]++)*+'
+MAILBOX = rf' *(?:{ATOMS}|"[^"]+")@(?:{ATOMS}|\[[^\[\]]+\]) *'
+HOSTNAME = re.compile(r"[a0](?:-?[a0]{0,62})|(?:[a0](?:[-a0]{0,61}[a0])?\.)++[a0]{2,63}")
+"""Of a name in which a stands for each letter, and 0 for each digit or symbol."""
+HOST = re.compile(r"(?:[^\s/]*@)?(?:\[[^\]]*\]|[^\s:@\[\]\\^`{|}]*)(?::\d*)?")
 OF_NUMBERS = {"integer": ("int32", "int64"), "number": ("float", "double")}
 PATTERNS = {
     "bsonobjectid": "[0-9a-fA-F]{24}",
     "byte": "(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{4})",
     "duration": rf"[-+]?0|.*\d\s*(?i:{UNIT})(?![A-Za-zµ]).*",
-    "email": r"(?:[^<>@]*<)?[^\s<>@]+@[^\s<>@]+>?",
+    "email": rf"(?:[^<>@]*<{MAILBOX}>|{MAILBOX}(?: *\([^()]*\))?)",
     "hexcolor": "#?(?:[0-9a-fA-F]{3}|[0-9a-fA-F]{6})",
-    "hostname": r"(?:[^\W_](?:[-\w]{0,61}[^\W_])?\.)*[^\W_](?:[-\w]{0,61}[^\W_])?",
-    "mac": "(?i)(?:[0-9a-f]{2}([:-]))(?:[0-9a-f]{2}\\1){4,18}[0-9a-f]{2}|(?:[0-9a-f]{4}\\.){2,9}[0-9a-f]{4}",
+    "mac": "|".join(
+        f"[0-9a-fA-F]{{{digits}}}(?:{separator}[0-9a-fA-F]{{{digits}}}){{{size * 2 // digits - 1}}}"
+        for separator, digits in ((":", 2), ("-", 2), (r"\.", 4))
+        for size in (6, 8, 20)
+    ),
     "password": "(?s).*",
     "rgbcolor": rf"rgb\({COLOUR},{COLOUR},{COLOUR}\)",
     "ssn": r"\d{3}[- ]\d\d[- ]\d{4}",
-    "uri": r"(?:/|\*$|[A-Za-z][-+.A-Za-z0-9]*:)[^\s\x00-\x1f]*",
     "uuid": UUID % ("[0-9a-f]", "[0-9a-f]"),
     "uuid3": UUID % ("3", "[0-9a-f]"),
     "uuid4": UUID % ("4", "[89ab]"),
@@ -66,6 +75,24 @@ def _without_zeros(address: str) -> str:
     return re.sub(r"(?<![^.:])0+(?=\d+(?:\.|/|$))", "", address) if "." in address else address
 
 
+def _is_hostname(text: str) -> bool:
+    if len(text.encode()) > 255 or any(len(part.encode()) > 63 for part in text.split(".")):
+        return False
+    classes = ["a" if each.isalpha() else "0" if each in digits or category(each)[0] == "S" else each for each in text]
+    return bool(HOSTNAME.fullmatch("".join(classes))) and ("." not in text or text.rpartition(".")[2].isalpha())
+
+
+def _is_uri(text: str) -> bool:
+    """Whether Go takes a text for the target of a request: an absolute URI or path (net/url, ParseRequestURI)."""
+    found = re.fullmatch(r"(?:([A-Za-z][-+.A-Za-z0-9]*):(?://([^/?]*))?)?([^?]*).*", text)
+    if found is None or re.search(r"[\x00-\x1f\x7f]", text):
+        return False
+    scheme, host, path = found.groups("")
+    if not path.startswith("/"):
+        return bool(scheme and HOST.fullmatch(host)) or text == "*"
+    return bool(HOST.fullmatch(host)) and not re.search("%(?![0-9a-fA-F]{2})", path)
+
+
 def _is_isbn10(text: str) -> bool:
     found = re.fullmatch("[0-9]{9}[0-9X]", re.sub(r"[\s-]", "", text))
     return bool(found and sum(place * "0123456789X".index(each) for place, each in enumerate(found[0], 1)) % 11 == 0)
@@ -78,9 +105,9 @@ def _is_isbn13(text: str) -> bool:
 
 def _is_card(text: str) -> bool:
     """Whether the digits are those of a credit card, with Luhn's check digit."""
-    digits = re.sub("[^0-9]", "", text)
-    weighted = (int(each) * (1, 2)[place % 2] for place, each in enumerate(reversed(digits)))
-    return bool(CARD.fullmatch(digits)) and sum(each // 10 + each % 10 for each in weighted) % 10 == 0
+    number = re.sub("[^0-9]", "", text)
+    weighted = (int(each) * (1, 2)[place % 2] for place, each in enumerate(reversed(number)))
+    return bool(CARD.fullmatch(number)) and sum(each // 10 + each % 10 for each in weighted) % 10 == 0
 
 
 CHECKS: Mapping[str, Callable[[str], object]] = {
@@ -89,6 +116,7 @@ CHECKS: Mapping[str, Callable[[str], object]] = {
     "creditcard": _is_card,
     "date": _is_date,
     "datetime": _is_date_time,
+    "hostname": _is_hostname,
     "ipv4": lambda text: _is_address(_without_zeros(text), "."),
     "ipv6": lambda text: _is_address(text, ":"),
     "isbn": lambda text: _is_isbn10(text) or _is_isbn13(text),
@@ -96,6 +124,7 @@ CHECKS: Mapping[str, Callable[[str], object]] = {
     "isbn13": _is_isbn13,
     "k8sshortname": lambda text: not LABEL.problem(text),
     "k8slongname": lambda text: not SUBDOMAIN.problem(text),
+    "uri": _is_uri,
 }
 
 
