@@ -11,7 +11,11 @@ Schema = dict[str, Any]
 
 PREFIX = "#/components/schemas/"
 MACHINERY = "io.k8s.apimachinery.pkg."
-PACKAGES = {"meta": f"{MACHINERY}apis.", "apiextensions": "io.k8s.apiextensions-apiserver.pkg.apis."}
+PACKAGES = {
+    "meta": f"{MACHINERY}apis.",
+    "apiextensions": "io.k8s.apiextensions-apiserver.pkg.apis.",
+    "apiregistration": "io.k8s.kube-aggregator.pkg.apis.",
+}
 PLAIN: dict[str, Schema] = {
     "string": {"type": "string"},
     "bool": {"type": "boolean"},

@@ -2,15 +2,19 @@
 
 from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION
 from kubeproof.impl.apiserver.registry.admission_policy import POLICIES
+from kubeproof.impl.apiserver.registry.api_service import API_SERVICE
 from kubeproof.impl.apiserver.registry.config_map import CONFIG_MAP
 from kubeproof.impl.apiserver.registry.controller_revision import CONTROLLER_REVISION
 from kubeproof.impl.apiserver.registry.cron_job import CRON_JOB
+from kubeproof.impl.apiserver.registry.csi import CSI
 from kubeproof.impl.apiserver.registry.csi_driver import CSI_DRIVER
 from kubeproof.impl.apiserver.registry.daemon_set import DAEMON_SET
 from kubeproof.impl.apiserver.registry.deployment import DEPLOYMENT
+from kubeproof.impl.apiserver.registry.devices import DEVICES
 from kubeproof.impl.apiserver.registry.endpoint_slice import ENDPOINT_SLICE
 from kubeproof.impl.apiserver.registry.endpoints import ENDPOINTS
 from kubeproof.impl.apiserver.registry.event import EVENTS
+from kubeproof.impl.apiserver.registry.flow_control import FLOW_CONTROL
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler_v1 import OLD_HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.registry.ingress import INGRESS, INGRESS_CLASS
@@ -33,9 +37,11 @@ from kubeproof.impl.apiserver.registry.replication_controller import REPLICATION
 from kubeproof.impl.apiserver.registry.resource_quota import RESOURCE_QUOTA
 from kubeproof.impl.apiserver.registry.reviews import REVIEWS
 from kubeproof.impl.apiserver.registry.role import ROLES
+from kubeproof.impl.apiserver.registry.runtime_class import RUNTIME_CLASS
 from kubeproof.impl.apiserver.registry.secret import SECRET
 from kubeproof.impl.apiserver.registry.service import SERVICE
 from kubeproof.impl.apiserver.registry.service_account import SERVICE_ACCOUNT
+from kubeproof.impl.apiserver.registry.service_cidr import IP_ADDRESS, SERVICE_CIDR
 from kubeproof.impl.apiserver.registry.stateful_set import STATEFUL_SET
 from kubeproof.impl.apiserver.registry.storage_class import STORAGE_CLASS
 from kubeproof.impl.apiserver.registry.webhook_configuration import MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS
@@ -49,6 +55,10 @@ KINDS: tuple[Kind, ...] = (
     *REVIEWS,
     *EVENTS,
     *ROLES,
+    *CSI,
+    *DEVICES,
+    *FLOW_CONTROL,
+    API_SERVICE,
     BINDING,
     CONFIG_MAP,
     CONTROLLER_REVISION,
@@ -62,6 +72,7 @@ KINDS: tuple[Kind, ...] = (
     HORIZONTAL_POD_AUTOSCALER,
     INGRESS,
     INGRESS_CLASS,
+    IP_ADDRESS,
     JOB,
     LEASE,
     LIMIT_RANGE,
@@ -78,9 +89,11 @@ KINDS: tuple[Kind, ...] = (
     REPLICA_SET,
     REPLICATION_CONTROLLER,
     RESOURCE_QUOTA,
+    RUNTIME_CLASS,
     SECRET,
     SERVICE,
     SERVICE_ACCOUNT,
+    SERVICE_CIDR,
     STATEFUL_SET,
     STORAGE_CLASS,
 )

@@ -17,6 +17,7 @@ class LeaseStrategy(Strategy):
 
     creates_by_put = True
     updates_without_version = False
+    needs_finalizer_domains = False
 
     def prepare_for_create(self, value: Object) -> None:
         for name in COORDINATED:

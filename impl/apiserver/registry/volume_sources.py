@@ -214,11 +214,19 @@ def _storage_os(source: Object, field: str, is_persistent: bool) -> Iterator[Cau
     yield from _with_secret(source, field, is_persistent)
 
 
+def driver_problems(name: str, field: str) -> Iterator[Cause]:
+    """Problems with the name of a CSI driver."""
+    yield from _driver_format(name, field) if name else [required(field)]
+
+
+def _driver_format(name: str, field: str) -> Iterator[Cause]:
+    if len(name) > DRIVER_MAX:
+        yield too_long(field, DRIVER_MAX)
+    yield from formed(field, name.lower(), SUBDOMAIN)
+
+
 def _csi(source: Object, field: str, is_persistent: bool) -> Iterator[Cause]:
-    driver = source.get("driver") or ""
-    if len(driver) > DRIVER_MAX:
-        yield too_long(f"{field}.driver", DRIVER_MAX)
-    yield from formed(f"{field}.driver", driver.lower(), SUBDOMAIN)
+    yield from _driver_format(source.get("driver") or "", f"{field}.driver")
     if not is_persistent:
         secret = source.get("nodePublishSecretRef")
         yield from _secret(secret, f"{field}.nodePublishSecretRef", ("name",))

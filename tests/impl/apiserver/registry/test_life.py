@@ -27,7 +27,11 @@ NEW_EVENT = {
 }
 ROLE = {"roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "a"}}
 TARGET = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+DEVICES = {"driver": "a", "allNodes": True, "pool": {"name": "a", "resourceSliceCount": 1}}
+NAMES = {"APIService": "v1.example.com", "IPAddress": "10.0.0.1"}
 LEAST = {
+    "APIService": {"spec": {"group": "example.com", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1}},
+    "CSIStorageCapacity": {"storageClassName": "a"},
     "ClusterRoleBinding": ROLE,
     "ControllerRevision": {"data": {"a": 1}, "revision": 1},
     "CronJob": {"spec": {"schedule": "@daily", "jobTemplate": {"spec": JOB}}},
@@ -35,7 +39,9 @@ LEAST = {
     "Deployment": WORKLOAD,
     "EndpointSlice": {"addressType": "IPv4"},
     "Event": {"involvedObject": {"namespace": "default"}},
+    "FlowSchema": {"spec": {"priorityLevelConfiguration": {"name": "a"}}},
     "HorizontalPodAutoscaler": {"spec": {"scaleTargetRef": TARGET, "maxReplicas": 1}},
+    "IPAddress": {"spec": {"parentRef": {"resource": "services", "name": "a"}}},
     "Ingress": {"spec": BACKEND},
     "IngressClass": {"spec": {"controller": "example.com/x"}},
     "Job": {"spec": JOB},
@@ -43,12 +49,18 @@ LEAST = {
     "PersistentVolumeClaim": {"spec": CLAIM},
     "Pod": {"spec": POD},
     "PodTemplate": {"template": TEMPLATE},
+    "PriorityLevelConfiguration": {"spec": {"type": "Limited", "limited": {"limitResponse": {"type": "Reject"}}}},
     "ReplicaSet": WORKLOAD,
     "ReplicationController": {"spec": {"template": TEMPLATE}},
+    "ResourceSlice": {"spec": DEVICES},
     "RoleBinding": ROLE,
+    "RuntimeClass": {"handler": "a"},
     "Service": {"spec": {"ports": [{"port": 80}]}},
+    "ServiceCIDR": {"spec": {"cidrs": ["10.1.0.0/24"]}},
     "StatefulSet": WORKLOAD,
     "StorageClass": {"provisioner": "example.com/disk"},
+    "VolumeAttachment": {"spec": {"attacher": "a", "nodeName": "a", "source": {"persistentVolumeName": "a"}}},
+    "VolumeAttributesClass": {"driverName": "a", "parameters": {"a": "b"}},
 }
 """What an object of the kind must have."""
 
@@ -63,10 +75,11 @@ def test_life(kind):
     folder = "namespaces/default/" if kind.namespaced else ""
     path = f"/{'apis' if kind.group else 'api'}/{kind.api_version}/{folder}{kind.plural}"
     least = NEW_EVENT if kind.api_version == "events.k8s.io/v1" else LEAST.get(kind.name, {})
-    created = client.create("one", path, **least)
-    url = f"{path}/one"
+    name = NAMES.get(kind.name, "one")
+    created = client.create(name, path, **least)
+    url = f"{path}/{name}"
     assert client.get(url) == created
-    assert client.send("POST", path, {"metadata": {"name": "one"}} | least)[0] == 409
+    assert client.send("POST", path, {"metadata": {"name": name}} | least)[0] == 409
     created = client.send("PUT", url, created)[1]  # the first update of some kinds is written though it changes nothing
     assert client.send("PUT", url, created) == (200, created)
 

@@ -10,7 +10,7 @@ from kubeproof.impl.apiserver.schema import type_named, type_of
 
 
 def test_has_the_kinds_of_the_registry():
-    assert [kind.name for kind in KINDS if type_of(kind.api_version, kind.name) is None] == ["APIService"]
+    assert [kind.name for kind in KINDS if type_of(kind.api_version, kind.name) is None] == []
 
 
 def test_kinds_of_other_groups_have_no_type():
