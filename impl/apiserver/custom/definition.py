@@ -52,6 +52,10 @@ class DefinitionStrategy(Strategy):
         fill(value["spec"], conversion={"strategy": "None"})
         default_client((value["spec"]["conversion"].get("webhook") or {}).get("clientConfig"))
 
+    def loaded(self, stored: Object) -> Object:
+        """Share the specification, which can have a megabyte, with the stored object: no write changes it in place."""
+        return super().loaded(stored | {"spec": {}}) | {"spec": stored["spec"]}
+
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {"acceptedNames": {"kind": "", "plural": ""}, "conditions": [], "storedVersions": []}
         _note_stored_version(value)

@@ -15,7 +15,6 @@ from kubeproof.impl.apiserver.delete_options import DeleteOptions
 from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.schema import load
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
@@ -87,7 +86,7 @@ def _accept_names(definition: Object, context: Context) -> Operation[None]:
 
 def _write(definition: Object, names: Object, problem: tuple[str, str] | None, context: Context) -> Operation[None]:
     def accepted(stored: Object) -> Object:
-        value = load(stored)
+        value = CUSTOM_RESOURCE_DEFINITION.strategy.loaded(stored)
         value["status"]["acceptedNames"] = names
         if problem:
             set_condition(value, "NamesAccepted", "False", *problem, context.now)
@@ -124,7 +123,7 @@ def _clean_up(definition: Object, context: Context) -> Operation[None]:
             return
 
     def cleaned(stored: Object) -> Object:
-        value = load(stored)
+        value = CUSTOM_RESOURCE_DEFINITION.strategy.loaded(stored)
         metadata = value["metadata"]
         metadata["finalizers"] = [each for each in metadata["finalizers"] if each != CLEANUP]
         return value

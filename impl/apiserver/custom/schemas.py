@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.custom import structure
-from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, OPEN, Schema, has_rules
+from kubeproof.impl.apiserver.custom.structural import KEYS, LIST_TYPE, MAP_TYPE, META, OPEN, Schema, has_rules
 from kubeproof.impl.apiserver.custom.structure import COMBINATIONS
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.libraries import Libraries, warn_of_skipped
@@ -19,30 +19,48 @@ def problems(schema: Schema, field: str, libraries: Libraries | None, warnings: 
     """All problems of the schema of a kind."""
     if schema.get("nullable"):
         yield forbidden_field(f"{field}.nullable", "nullable cannot be true at the root")
-    unsupported, causes = [*_unsupported(schema, field)], [*_problems(schema, field, is_root=True)]
+    nested = _nested(schema, field)
+    unsupported = [cause for place, each in nested for cause in _unsupported(each, place)]
+    causes = [*_forbidden_defaults(schema, field), *(cause for place, each in nested for cause in _problems(each, place))]
     unsound: list[Cause] = []
     if not unsupported:
-        unstructured = [*structure.problems(schema, field), *_wrong_patterns(schema, field, libraries, warnings)]
+        unstructured = [*structure.problems(schema, field), *_wrong_patterns(nested, libraries, warnings)]
         unsound = unstructured or [*structure.wrong_defaults(schema, field, libraries, warnings)]
     yield from unsound + unsupported + causes
-    if has_rules(schema) and libraries is None:
+    if not has_rules(schema):
+        return
+    if libraries is None:
         warn_of_skipped(warnings, "the rules of the schema")
-    elif has_rules(schema) and libraries is not None:
+    else:
         from kubeproof.impl.apiserver.custom.rules import definitions
 
         yield from definitions.problems(schema, field, libraries, causes, is_sound=not unsupported and not unsound)
 
 
-def _wrong_patterns(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
-    if "pattern" in schema and libraries is None:
-        warn_of_skipped(warnings, "the patterns of the schema")
-    elif "pattern" in schema and libraries is not None:
+def _nested(schema: Schema, field: str) -> list[tuple[str, Schema]]:
+    """A schema and all inside it, with their places."""
+    found = [(field, schema)]
+    for place, each in found:
+        found += _inner(each, place)
+    return found
+
+
+def _wrong_patterns(nested: list[tuple[str, Schema]], libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
+    for field, pattern in [(f"{place}.pattern", each["pattern"]) for place, each in nested if "pattern" in each]:
+        if libraries is None:
+            warn_of_skipped(warnings, "the patterns of the schema")
+            return
         try:
-            libraries.pattern(schema["pattern"])
+            libraries.pattern(pattern)
         except ValueError as error:
-            yield invalid_value(f"{field}.pattern", schema["pattern"], f"must be a valid regular expression, but isn't: {error}")
-    for place, each in _inner(schema, field):
-        yield from _wrong_patterns(each, place, libraries, warnings)
+            yield invalid_value(field, pattern, f"must be a valid regular expression, but isn't: {error}")
+
+
+def _forbidden_defaults(root: Schema, field: str) -> Iterator[Cause]:
+    for name in META:
+        for place, each in _nested(root.get("properties", {}).get(name, {}), f"{field}.properties[{name}]"):
+            if each.get("default") is not None:
+                yield forbidden_field(f"{place}.default", f"must not be set in top-level {name}")
 
 
 def _unsupported(schema: Schema, field: str) -> Iterator[Cause]:
@@ -52,8 +70,6 @@ def _unsupported(schema: Schema, field: str) -> Iterator[Cause]:
             yield forbidden_field(f"{field}.{name}", f"{name} is not supported")
     if isinstance(schema.get("items"), list):
         yield forbidden_field(f"{field}.items", "items must be a schema object and not an array")
-    for place, each in _inner(schema, field):
-        yield from _unsupported(each, place)
 
 
 def _inner(schema: Schema, field: str) -> Iterator[tuple[str, Schema]]:
@@ -68,13 +84,11 @@ def _inner(schema: Schema, field: str) -> Iterator[tuple[str, Schema]]:
             yield f"{field}.{name}[{number}]", each
 
 
-def _problems(schema: Schema, field: str, *, is_root: bool = False, why_no_default: str = "") -> Iterator[Cause]:
-    """Problems with a schema, and with all inside. `why_no_default` says where it is, if it may have no default."""
+def _problems(schema: Schema, field: str) -> Iterator[Cause]:
+    """Problems with a schema, apart from those inside it."""
     kind = schema.get("type")
     if kind and kind not in TYPES:
         yield not_supported(f"{field}.type", kind, TYPES)
-    if schema.get("default") is not None and why_no_default:
-        yield forbidden_field(f"{field}.default", f"must not be set {why_no_default}")
     if schema.get("uniqueItems"):
         message = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield forbidden_field(f"{field}.uniqueItems", message)
@@ -89,10 +103,6 @@ def _problems(schema: Schema, field: str, *, is_root: bool = False, why_no_defau
         if name in schema and schema[name] not in allowed:
             yield not_supported(f"{field}.{name}", schema[name], allowed)
     yield from _list_type(schema, field)
-    for place, each in _inner(schema, field):
-        in_metadata = is_root and place.endswith((".properties[metadata]", ".properties[kind]", ".properties[apiVersion]"))
-        why = f"in top-level {place.rpartition('[')[2][:-1]}" if in_metadata else why_no_default
-        yield from _problems(each, place, why_no_default=why)
 
 
 def _list_type(schema: Schema, field: str) -> Iterator[Cause]:

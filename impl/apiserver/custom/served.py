@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.custom.resource import kinds_of
 from kubeproof.impl.apiserver.discovery import Discovery
 from kubeproof.impl.apiserver.paths import Directory
 from kubeproof.impl.apiserver.storage import WatchCaches
+from kubeproof.impl.apiserver.storage.objects import version_of
 from kubeproof.impl.apiserver.strategy import Kind
 
 DEFINITIONS = f"/{CUSTOM_RESOURCE_DEFINITION.folder}/"
@@ -27,15 +28,18 @@ class ServedKinds:
 
     def __init__(self, built_in: Iterable[Kind]) -> None:
         self._built_in = tuple(built_in)
+        self._custom: dict[str, tuple[Kind, ...]] = {}
+        """The kinds of each definition, by its resourceVersion. They keep what they have compiled while others change."""
         self._version, self._served = -1, self._of(())
 
     def at(self, caches: WatchCaches) -> Served:
         """The kinds that are served now."""
         definitions = caches.of(DEFINITIONS)
         if definitions.changed_at != self._version:
-            found = [definitions.get(key) for key in definitions.keys(DEFINITIONS)]
+            found = filter(None, map(definitions.get, definitions.keys(DEFINITIONS)))
+            self._custom = {version_of(each): self._custom.get(version_of(each)) or tuple(kinds_of(each)) for each in found}
             self._version = definitions.changed_at
-            self._served = self._of([kind for each in found if each for kind in kinds_of(each)])
+            self._served = self._of(kind for kinds in self._custom.values() for kind in kinds)
         return self._served
 
     def _of(self, custom: Iterable[Kind]) -> Served:
