@@ -70,7 +70,7 @@ class Application:
         except ConnectionError:
             return
         else:
-            if response.body is None or isinstance(response.body, (dict, str)):
+            if response.body is None or isinstance(response.body, (dict, str, bytes)):
                 await send_response(send, response, headers.get("accept", ""))
             else:
                 await send_head(send, response)
