@@ -196,7 +196,7 @@ def _subresources(kind: Kind) -> Iterator[tuple[str, Subresource]]:
 
 def _stored_as(kind: Kind) -> str:
     """Tells clients whether the version has changed in which a kind is stored."""
-    group_version = "/v1" if kind.name == "Event" else f"{kind.group}/{kind.version}"
+    group_version = "/v1" if kind.name == "Event" else kind.strategy.storage_version or f"{kind.group}/{kind.version}"
     return b64encode(sha256(f"{group_version}/{kind.name}".encode()).digest()[:8]).decode()
 
 

@@ -57,6 +57,8 @@ class Strategy:
     """Whether a CustomResourceDefinition has added the kind."""
     printer_columns: tuple[Object, ...] = ()
     """The columns that the definition gives to the kind."""
+    storage_version: str = ""
+    """The apiVersion in which the definition has its objects stored."""
     selectable_paths: tuple[str, ...] = ()
     """The selectableFields that the definition gives to the kind."""
     schema: Object | None = None

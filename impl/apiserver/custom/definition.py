@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks
 from kubeproof.impl.apiserver.custom import schemas, selectable
+from kubeproof.impl.apiserver.custom.versions import as_written
 from kubeproof.impl.apiserver.defaults import fill
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, required
 from kubeproof.impl.apiserver.libraries import Libraries
@@ -47,6 +48,7 @@ class DefinitionStrategy(Strategy):
     finalizers_on_deletion = (CLEANUP,)
 
     def default(self, value: Object) -> None:
+        value["spec"] = as_written(value["spec"])
         names = value["spec"]["names"]
         fill(names, singular=names["kind"].lower(), listKind=names["kind"] and f"{names['kind']}List")
         fill(value["spec"], conversion={"strategy": "None"})
@@ -141,6 +143,8 @@ def _validated_spec(spec: Object) -> Iterator[Cause]:
     yield from checks.choice("spec.scope", spec["scope"], ("Cluster", "Namespaced"))
     yield from _validated_names(spec["names"])
     names = [each["name"] for each in versions]
+    if names and names[0]:
+        yield from checks.formed("spec.version", names[0], LABEL_1035)
     if len(set(names)) < len(names):
         yield invalid_value("spec.versions", names, "must contain unique version names")
     if sum(each["storage"] for each in versions) != 1:
@@ -180,9 +184,13 @@ def _validated_versions(versions: list[Object], libraries: Libraries | None, war
     for (version, *_), path in _places(versions, COLUMNS):
         for number, column in enumerate(version.get(COLUMNS, ())):
             yield from _validated_column(column, f"{path}[{number}]")
-    for sharing, path in _places(versions, SELECTABLE):
-        for version in sharing:
-            yield from selectable.problems(version.get(SELECTABLE, []), _schema(version) or {}, path)
+    shares_schema = len(_places(versions, "schema")) == 1
+    for sharing, path in (places := _places(versions, SELECTABLE)):
+        fields, schema = sharing[0].get(SELECTABLE), _schema(sharing[0])
+        if fields and (schema is None or shares_schema != (len(places) == 1)):  # kubernetes looks for the schema beside them
+            yield invalid_value(path, "", "may only be set where the schema is: in each version, or the same in all")
+        elif fields and schema is not None:
+            yield from selectable.problems(fields, schema, path)
 
 
 def _places(versions: list[Object], part: str, shared: str = "") -> list[tuple[list[Object], str]]:

@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.custom.structure import INTEGER_OR_STRING
 from kubeproof.impl.apiserver.openapi_schemas import common_fields
 from kubeproof.impl.apiserver.strategy import Kind
 
-UNPUBLISHED = ("$schema", "example", "externalDocs")
+UNPUBLISHED = ("example", "externalDocs")
 ONLY_V3 = ("allOf", "anyOf", "oneOf", "not", "nullable", "default")
 
 

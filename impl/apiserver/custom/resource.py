@@ -49,6 +49,7 @@ class CustomStrategy(Strategy):
         self._api_version = f"{spec['group']}/{version['name']}"
         self._versions = Versions(definition)
         self.converted_versions = self._versions if self._versions.webhook else None
+        self.storage_version = self._versions.storage
         self.selectable_paths = tuple(each["jsonPath"] for each in version.get("selectableFields", ()))
 
     def prune(self, value: Object) -> list[str]:

@@ -12,7 +12,7 @@ from kubeproof.impl.apiserver.libraries import Libraries, warn_of_skipped
 
 TYPES = ("array", "boolean", "integer", "number", "object", "string")
 LIST_TYPES, MAP_TYPES = ("atomic", "set", "map"), ("atomic", "granular")
-UNSUPPORTED = ("id", "$ref", "patternProperties", "dependencies", "additionalItems", "definitions")
+UNSUPPORTED = ("id", "$ref", "patternProperties", "dependencies", "additionalItems", "definitions", "$schema")
 
 
 def problems(schema: Schema, field: str, libraries: Libraries | None, warnings: list[str]) -> Iterator[Cause]:
@@ -89,6 +89,8 @@ def _problems(schema: Schema, field: str) -> Iterator[Cause]:
     kind = schema.get("type")
     if kind and kind not in TYPES:
         yield not_supported(f"{field}.type", kind, TYPES)
+    if kind == "null":
+        yield forbidden_field(f"{field}.type", "type cannot be set to null, use nullable as an alternative")
     if schema.get("uniqueItems"):
         message = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield forbidden_field(f"{field}.uniqueItems", message)
@@ -110,7 +112,11 @@ def _list_type(schema: Schema, field: str) -> Iterator[Cause]:
     kind, keys, items = schema.get(LIST_TYPE), schema.get(KEYS, []), schema.get("items")
     if keys and kind != "map":
         message = f"must be map if {KEYS} is non-empty"
-        yield invalid_value(f"{field}.{LIST_TYPE}", kind, message) if kind else required(f"{field}.{LIST_TYPE}", message)
+        yield (
+            invalid_value(f"{field}.{LIST_TYPE}", kind, message)
+            if kind is not None
+            else required(f"{field}.{LIST_TYPE}", message)
+        )
     if kind == "map" and not keys:
         yield required(f"{field}.{KEYS}", f"must not be empty if {LIST_TYPE} is map")
     if kind == "map" and items is None:

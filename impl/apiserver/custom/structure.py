@@ -10,7 +10,7 @@ from copy import deepcopy
 
 from kubeproof.impl.apiserver.custom import embedded
 from kubeproof.impl.apiserver.custom.conformity import Conformity
-from kubeproof.impl.apiserver.custom.structural import EMBEDDED, KEYS, LIST_TYPE, MAP_TYPE, MIXED, OPEN, Schema, prune
+from kubeproof.impl.apiserver.custom.structural import EMBEDDED, KEYS, LIST_TYPE, MAP_TYPE, MIXED, OPEN, Schema, of_field, prune
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
 from kubeproof.impl.apiserver.libraries import Libraries
 
@@ -103,7 +103,7 @@ def _restriction(schema: Schema, field: str, outer: Schema | None, place: str) -
     if isinstance(schema.get("items"), dict):
         yield from _restriction(schema["items"], f"{field}.items", outer and outer.get("items"), f"{place}.items")
     for name, each in schema.get("properties", {}).items():
-        inner = outer and outer.get("properties", {}).get(name)
+        inner = outer and of_field(outer, name)
         yield from _restriction(each, f"{field}.properties[{name}]", inner, f"{place}.properties[{name}]")
 
 

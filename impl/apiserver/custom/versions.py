@@ -30,7 +30,7 @@ class Versions:
 
     def read(self, stored: Object, api_version: str) -> Object:
         """A stored object in a version. It gets today's defaults of the version in which it was stored, and no others."""
-        value: Object = _copied(stored)
+        value: Object = as_written(stored)
         if not isinstance(stored, Converted) and (schema := self._schemas.get(value["apiVersion"])):
             structural.prune(value, schema)
             structural.default(value, schema)
@@ -38,7 +38,7 @@ class Versions:
 
     def written(self, value: Object) -> Object:
         """The object as it is stored: without the fields that the storage version lacks."""
-        return self.converted(_copied(value), self.storage)
+        return self.converted(as_written(value), self.storage)
 
     def converted(self, value: Object, api_version: str) -> Object:
         """The object in another version. The given one may be changed."""
@@ -53,12 +53,12 @@ class Versions:
         return value
 
 
-def _copied(value: Any) -> Any:
+def as_written(value: Any) -> Any:
     """A copy of a JSON value as Go writes it and clients read it: 3.0 is 3."""
     if isinstance(value, dict):
-        return {name: _copied(each) for name, each in value.items()}
+        return {name: as_written(each) for name, each in value.items()}
     if isinstance(value, list):
-        return [_copied(each) for each in value]
+        return [as_written(each) for each in value]
     if isinstance(value, float) and value.is_integer() and abs(value) < EXPONENT_FROM:
         return int(Decimal(repr(value)))
     return value
