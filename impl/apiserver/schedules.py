@@ -118,7 +118,7 @@ def parse(text: str) -> Every | Calendar:
         frozenset(value for term in field.split(",") if term for value in _range(term, *bounds))
         for field, bounds in zip(fields, FIELDS, strict=True)
     ]
-    has_star = any(re.fullmatch(r"[*?](/\+?0*1)?", term) for term in f"{fields[2]},{fields[4]}".split(","))
+    has_star = any(re.fullmatch(r"[*?](-[^/]*)?(/\+?0*1)?", term) for term in f"{fields[2]},{fields[4]}".split(","))
     return Calendar(minutes, hours, days, months, weekdays, has_star)
 
 
@@ -126,7 +126,7 @@ def _range(term: str, least: int, most: int, names: dict[str, int]) -> range:
     """The values of a term: 5, 1-5, */2, 1-20/3, or 5/10, which goes on to the end."""
     values, slash, stride = term.partition("/")
     bounds, step = [names.get(each.lower(), _number(each)) for each in values.split("-")], _number(stride) if slash else 1
-    if values in ("*", "?"):
+    if values.partition("-")[0] in ("*", "?"):  # Kubernetes ignores the end of such a range
         bounds = [least, most]
     elif slash and len(bounds) == 1:
         bounds.append(most)

@@ -34,6 +34,8 @@ class DaemonSetStrategy(Strategy):
         fill(strategy, type="RollingUpdate")
         if strategy["type"] == "RollingUpdate":
             fill(part(strategy, "rollingUpdate"), maxUnavailable=1, maxSurge=0)
+        elif strategy.get("rollingUpdate") is not None:  # Kubernetes' internal type cannot leave them out
+            fill(strategy["rollingUpdate"], maxUnavailable=0, maxSurge=0)
 
     def stored(self, value: Object) -> Object:
         given = (value["metadata"].get("annotations") or {}).pop(TEMPLATE_GENERATION, "")

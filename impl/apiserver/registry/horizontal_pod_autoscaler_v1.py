@@ -42,6 +42,8 @@ class OldHorizontalPodAutoscalerStrategy(HorizontalPodAutoscalerStrategy):
                 resource = {"name": "cpu", "target" if part == "spec" else "current": target}
                 value[part][field] = [*(value[part].get(field) or ()), {"type": "Resource", "resource": resource}]
         value = _decoded(value)
+        for rules in (value["spec"].get("behavior") or {}).values():
+            rules.setdefault("policies", [])  # rules in an annotation get no default policies, and are invalid without any
         super().default(value)
         return value
 
@@ -59,7 +61,7 @@ class OldHorizontalPodAutoscalerStrategy(HorizontalPodAutoscalerStrategy):
                 value["metadata"]["annotations"][name] = written(field, found)
         if not value["metadata"]["annotations"]:
             del value["metadata"]["annotations"]
-        return value | {"apiVersion": "autoscaling/v1"}
+        return value | {"apiVersion": "autoscaling/v1", "status": {"currentReplicas": 0, "desiredReplicas": 0} | value["status"]}
 
 
 def _decoded(value: Object) -> Object:

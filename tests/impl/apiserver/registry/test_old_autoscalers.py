@@ -32,6 +32,7 @@ def test_objects_of_the_old_version_have_defaults() -> None:
     client = Client()
     old = client.create("a", OLD, spec={"scaleTargetRef": TARGET, "maxReplicas": 3})
     assert old["spec"] == {"scaleTargetRef": TARGET, "minReplicas": 1, "maxReplicas": 3, "targetCPUUtilizationPercentage": 80}
+    assert old["status"] == {"currentReplicas": 0, "desiredReplicas": 0}
     assert client.get(f"{NEW}/a")["spec"]["metrics"] == [cpu(80)]
 
 
