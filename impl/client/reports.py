@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import NamedTuple
+from zlib import crc32
 
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.process import Requests, named
@@ -33,7 +34,8 @@ class Recorder:
     """Writes the reports of one controller. One that is repeated is counted, and a flood of them is dropped."""
 
     def __init__(self, source: str) -> None:
-        self._source, self._count = source, 0
+        self._source, self._count = source, crc32(source.encode()) % 10**9
+        """The count makes names unique. Each controller begins elsewhere, as objects of different kinds may share a name."""
         self._written: dict[tuple[str, str, str], tuple[str, int]] = {}
         """The name and the count of an Event, by the uid of its object, its reason and its message."""
         self._allowed: dict[tuple[str, str], tuple[float, float]] = {}

@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.impl.client.reports import BURST
 from kubeproof.impl.controllers import all_controllers
-from kubeproof.tests.impl.controllers.bench import Bench, names, new_image, template, workload
+from kubeproof.tests.impl.controllers.bench import PATHS, Bench, names, new_image, template, workload
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -52,3 +52,9 @@ def test_job(bench: Bench, image: str, end: str) -> None:
 def test_a_claim_says_what_it_waits_for(bench: Bench, name: str, reason: str) -> None:
     bench.create("PersistentVolumeClaim", "data", spec=CLAIM | {"storageClassName": name})
     assert [each["reason"] for each in bench.all("Event")] == [reason]
+
+
+def test_objects_of_one_name_have_events_of_their_own(bench: Bench) -> None:
+    bench.send("POST", PATHS["ReplicaSet"], {"metadata": {"name": "web"}, "spec": workload()})
+    bench.create("StatefulSet", "web", spec=workload())
+    assert len(bench.events("ReplicaSet")) == len(bench.events("StatefulSet")) == 1
