@@ -42,11 +42,13 @@ def by_place(attachment: Object) -> Iterable[Hashable]:
 
 
 def by_claim(pod: Object) -> Iterable[Key]:
-    """Pods by the claims that they name."""
+    """Pods by the claims that they name, and by those of their ephemeral volumes."""
     namespace = pod["metadata"]["namespace"]
     for each in pod["spec"].get("volumes") or ():
         if source := each.get("persistentVolumeClaim"):
             yield Key(namespace, source["claimName"])
+        elif "ephemeral" in each:
+            yield Key(namespace, f"{pod['metadata']['name']}-{each['name']}")
 
 
 def place(view: View, since: float | None, node: str, now: float) -> Step:

@@ -10,6 +10,7 @@ from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.job import JOB
@@ -63,7 +64,7 @@ def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[C
 
 def all_controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
     """All of them, with their Events."""
-    further = (replication_controller(bugs), cron_job(options.time_zones), autoscaler(options))
+    further = (replication_controller(bugs), cron_job(options.time_zones), autoscaler(options), EPHEMERAL_VOLUME)
     return tuple(map(with_events, (*controllers(options, bugs), *further)))
 
 

@@ -73,3 +73,13 @@ def test_claims_of_other_drivers_are_left_alone() -> None:
     cluster.do("POST", CLASSES, {"metadata": {"name": "other"}, "provisioner": "example.com/disks"})
     claim(cluster, storageClassName="other")
     assert not cluster.items(VOLUMES)
+
+
+def test_an_ephemeral_volume_comes_and_goes_with_its_pod() -> None:
+    cluster, spec = Cluster(), {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    use(cluster, volumes=[{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}])
+    assert [(each["metadata"]["name"], each["status"]["phase"]) for each in cluster.items(CLAIMS)] == [("user-scratch", "Bound")]
+    assert [each["status"]["attached"] for each in cluster.items(ATTACHMENTS)] == [True]
+    cluster.do("DELETE", PODS)
+    cluster.wait(5)
+    assert cluster.items(CLAIMS) == cluster.items(VOLUMES) == []
