@@ -8,10 +8,11 @@ from hmac import compare_digest
 from typing import Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
+from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
-from kubeproof.impl.apiserver import impersonation
+from kubeproof.impl.apiserver import impersonation, unimplemented
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event
@@ -48,6 +49,7 @@ class Application:
         self._open: set[asyncio.Event] = set()
         """One for each watch. It is set when there is something to do for the watch."""
         self._is_stopping = False
+        self._noted: set[str] = set()
 
     async def __call__(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
         """Serve one request."""
@@ -63,6 +65,7 @@ class Application:
             body = await _json_body(receive, headers.get("content-type", ""))
             request = Request.to(scope["method"], url, headers, body)
             number, response = await self._handler.answer(request)
+            self._note_gaps(response.warnings)
             if self._streams and await self._streams.serve(request, response.code, scope, receive, send):
                 return
         except ApiError as error:
@@ -83,6 +86,13 @@ class Application:
             self._streams.is_stopping = True
         for each in self._open:
             each.set()
+
+    def _note_gaps(self, warnings: Iterable[str]) -> None:
+        """Log each warning about what the reference does not implement once, since many clients hide warnings."""
+        for warning in warnings:
+            if warning.startswith(unimplemented.PREFIX) and warning.isprintable() and warning not in self._noted:
+                self._noted.add(warning)
+                note(f"warning: {warning}")
 
     async def _send_events(self, number: int, watch: OpenWatch, seconds: int, receive: Receive, send: Send) -> None:
         """Send the events of a watch until its time is over, the client has gone, or the server stops."""

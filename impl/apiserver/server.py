@@ -19,7 +19,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.custom.served import ServedKinds
 from kubeproof.impl.apiserver.delete_options import delete_options
 from kubeproof.impl.apiserver.deletion import delete
-from kubeproof.impl.apiserver.errors import ApiError, TooEarly, no_such_address
+from kubeproof.impl.apiserver.errors import ApiError, TooEarly, no_such_address, quoted
 from kubeproof.impl.apiserver.impersonation import acting_user
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches import patch
@@ -30,12 +30,14 @@ from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.apiserver.users import ADMIN, User
+from kubeproof.impl.apiserver.unimplemented import PREFIX
+from kubeproof.impl.apiserver.users import ADMIN, MASTERS, User
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.write_options import read_options
 from kubeproof.impl.apiserver.writes import create, not_found, update, update_or_create
 
 CONNECTIONS = "pods/attach", "pods/exec", "pods/portforward"
+NOT_ENFORCED = PREFIX + "allows everything to {user} and to all other users: start it with --authorization RBAC to enforce roles"
 
 
 class ApiServer:
@@ -46,6 +48,7 @@ class ApiServer:
         self.admission = AllPlugins(caches, lambda: self.directory.kinds)
         self.access = access
         self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
+        self._warns_of_roles = access.authorization == "AlwaysAllow"
         self._bugs = bugs
         self._kinds = ServedKinds(kinds)
         self._accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = {}
@@ -76,14 +79,17 @@ class ApiServer:
                 if outer and outer.name and outer.kind.strategy.is_custom:
                     raise not_found(outer)
                 raise no_such_address()
+            if self._warns_of_roles and MASTERS not in context.user.groups:
+                self._warns_of_roles = False
+                context.warnings.append(NOT_ENFORCED.format(user=quoted(context.user.name)))
             if deprecation := target.kind.strategy.deprecation:
                 context.warnings.append(deprecation)
             code, body = yield from self._answered(request, target, context)
-            return Response(code, body, tuple(context.warnings), awaited_version=context.awaited_version)
+            return Response(code, body, _distinct(context.warnings), awaited_version=context.awaited_version)
         except ApiError as error:
             headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
             awaited = error.version if isinstance(error, TooEarly) else 0
-            return Response(error.code, error.status(), tuple(context.warnings), headers, awaited)
+            return Response(error.code, error.status(), _distinct(context.warnings), headers, awaited)
 
     def _answered(self, request: Request, target: Target, context: Context) -> Operation[tuple[int, Object | Watch]]:
         action = action_of(target)
@@ -154,3 +160,8 @@ def _authorized(request: Request, context: Context) -> Context:
         # WebSockets open with GET, which must not suffice to run commands (kubernetes, pkg/registry/core/pod/rest/authorize.go).
         context.authorizer.require(attributes._replace(verb="create"))
     return replace(context, user=user)
+
+
+def _distinct(warnings: list[str]) -> tuple[str, ...]:
+    """A write that was tried again after a conflict has met its warnings twice."""
+    return tuple(dict.fromkeys(warnings))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.admission.certificates import Certificates
 from kubeproof.impl.apiserver.admission.default_ingress_class import DefaultIngressClass
 from kubeproof.impl.apiserver.admission.default_storage_class import DefaultStorageClass
 from kubeproof.impl.apiserver.admission.default_toleration_seconds import DefaultTolerationSeconds
@@ -32,6 +33,7 @@ from kubeproof.impl.apiserver.authorization.writes import CreateOnUpdate, Escala
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.custom.lifecycle import DefinitionLifecycle
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.unimplemented import Unimplemented
 
 _Step = Callable[[Write, Context], Operation[None]]
 
@@ -59,6 +61,7 @@ class AllPlugins(Admission):
             StorageObjectInUseProtection(),
             PersistentVolumeClaimResize(),
             RuntimeClass(caches),
+            Certificates(),
             DefaultIngressClass(caches),
             PodTopologyLabels(caches),
             NodeDeclaredFeatureValidator(caches),
@@ -75,6 +78,7 @@ class AllPlugins(Admission):
             ResourceQuota(caches),
             DefinitionLifecycle(),
             Escalation(caches),
+            Unimplemented(),
         )
         self._concerned: dict[tuple[str, bool], _Steps] = {}
 

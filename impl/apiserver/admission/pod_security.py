@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.admission.pod_security_standards import violations
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import Cause, invalid_value
+from kubeproof.impl.apiserver.registry.pod_template import TEMPLATES, template_of
 from kubeproof.impl.apiserver.selectors import labels_of
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Object
@@ -19,15 +20,6 @@ LABEL = "pod-security.kubernetes.io/"
 LEVELS = "privileged", "baseline", "restricted"
 VERSION = re.compile(r"v1\.(0|[1-9][0-9]{0,17})")
 LATEST = 1 << 63
-TEMPLATES = {
-    "podtemplates": ("template",),
-    "cronjobs.batch": ("spec", "jobTemplate", "spec", "template"),
-    **dict.fromkeys(
-        ("replicationcontrollers", "replicasets.apps", "deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch"),
-        ("spec", "template"),
-    ),
-}
-"""Where the resources that make pods have their template."""
 
 
 class Standard(NamedTuple):
@@ -59,9 +51,7 @@ class PodSecurity(Admission):
         if resource == "namespaces":
             self._check_namespace(write, value, context)
         elif resource != "pods":
-            for name in TEMPLATES[resource]:
-                value = value.get(name) or {}
-            _warn(value, self._labels(write), context)
+            _warn(template_of(value, resource), self._labels(write), context)
         elif write.old is None or _images(value) != _images(write.old):
             labels = self._labels(write)
             enforced = _standard(labels, "enforce")

@@ -3,6 +3,7 @@
 from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION
 from kubeproof.impl.apiserver.registry.admission_policy import POLICIES
 from kubeproof.impl.apiserver.registry.api_service import API_SERVICE
+from kubeproof.impl.apiserver.registry.certificate_signing_request import CERTIFICATE_SIGNING_REQUEST
 from kubeproof.impl.apiserver.registry.config_map import CONFIG_MAP
 from kubeproof.impl.apiserver.registry.controller_revision import CONTROLLER_REVISION
 from kubeproof.impl.apiserver.registry.cron_job import CRON_JOB
@@ -26,7 +27,6 @@ from kubeproof.impl.apiserver.registry.network_policy import NETWORK_POLICY
 from kubeproof.impl.apiserver.registry.node import NODE
 from kubeproof.impl.apiserver.registry.persistent_volume import PERSISTENT_VOLUME
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import PERSISTENT_VOLUME_CLAIM
-from kubeproof.impl.apiserver.registry.plain import PLAIN
 from kubeproof.impl.apiserver.registry.pod import POD
 from kubeproof.impl.apiserver.registry.pod_binding import BINDING
 from kubeproof.impl.apiserver.registry.pod_disruption_budget import POD_DISRUPTION_BUDGET
@@ -51,7 +51,6 @@ KINDS: tuple[Kind, ...] = (
     *POLICIES,
     MUTATING_WEBHOOKS,
     VALIDATING_WEBHOOKS,
-    *PLAIN,
     *REVIEWS,
     *EVENTS,
     *ROLES,
@@ -60,6 +59,7 @@ KINDS: tuple[Kind, ...] = (
     *FLOW_CONTROL,
     API_SERVICE,
     BINDING,
+    CERTIFICATE_SIGNING_REQUEST,
     CONFIG_MAP,
     CONTROLLER_REVISION,
     CRON_JOB,

@@ -12,6 +12,22 @@ from kubeproof.impl.apiserver.registry import pod_spec
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 OTHER_COUNTS = ("observedGeneration", "collisionCount", "unavailableReplicas", "terminatingReplicas")
+TEMPLATES = {
+    "podtemplates": ("template",),
+    "cronjobs.batch": ("spec", "jobTemplate", "spec", "template"),
+    **dict.fromkeys(
+        ("replicationcontrollers", "replicasets.apps", "deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch"),
+        ("spec", "template"),
+    ),
+}
+"""Where the resources that make pods have their template."""
+
+
+def template_of(value: Object, resource: str) -> Object:
+    """The template in an object of one of the resources in TEMPLATES; empty if it has none."""
+    for name in TEMPLATES[resource]:
+        value = value.get(name) or {}
+    return value
 
 
 def default(template: Object) -> None:

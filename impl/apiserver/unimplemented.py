@@ -1,0 +1,110 @@
+"""The kinds and fields that the reference stores but does not act on. Whoever writes one gets a warning.
+
+docs/unimplemented.md lists this table. It has what Kubernetes' own components or a network plugin would act on, and omits
+what happens only inside of a container.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+from kubeproof.impl.apiserver.context import Admission, Context, Write
+from kubeproof.impl.apiserver.registry.pod_template import TEMPLATES, template_of
+from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.strategy import Object
+
+PREFIX = "kubeproof "
+"""Warnings that start with this are the reference's own, and `kubeproof serve` also logs them."""
+
+
+class Gap(NamedTuple):
+    """`field` is a path that passes through lists; without one, the gap is the whole kind or subresource."""
+
+    resources: tuple[str, ...]
+    field: str
+    consequence: str
+    applies: Callable[[Any], object] = bool
+    """Whether the gap concerns a value of the field."""
+    subresource: str = ""
+
+    def warning(self, kind: str) -> str:
+        """The warning for an object of a kind."""
+        part = self.field or self.subresource
+        return f"{PREFIX}does not implement {part and f'{part} of '}{kind}: {self.consequence}"
+
+
+def _of(group: str, *plurals: str) -> tuple[str, ...]:
+    return tuple(f"{plural}.{group}" for plural in plurals)
+
+
+TOPOLOGY_ANNOTATIONS = "topology-mode", "topology-aware-hints"
+PODS, CLAIMS = ("pods",), ("persistentvolumeclaims",)
+GAPS = (
+    Gap(_of("apiregistration.k8s.io", "apiservices"), "spec.service", "the API is not served, and never becomes available"),
+    Gap(
+        _of("certificates.k8s.io", "certificatesigningrequests"),
+        "",
+        "the request's signature is not verified, and no built-in signer issues a certificate",
+    ),
+    Gap(_of("flowcontrol.apiserver.k8s.io", "flowschemas", "prioritylevelconfigurations"), "", "no request is queued or limited"),
+    Gap(_of("networking.k8s.io", "networkpolicies"), "", "pods have no traffic that it could restrict"),
+    Gap(_of("networking.k8s.io", "ipaddresses", "servicecidrs"), "", "it has no effect on the addresses of Services"),
+    Gap(
+        _of("rbac.authorization.k8s.io", "roles", "clusterroles"),
+        "rules.verbs",
+        "the verbs of constrained impersonation allow nothing, only impersonate does",
+        lambda verb: verb.startswith(("impersonate:", "impersonate-on:")),
+    ),
+    Gap(
+        _of("resource.k8s.io", "deviceclasses", "resourceclaims", "resourceclaimtemplates", "resourceslices"),
+        "",
+        "no device is allocated",
+    ),
+    Gap(_of("storage.k8s.io", "volumeattributesclasses"), "", "no volume is modified"),
+    Gap(CLAIMS, "spec.volumeAttributesClassName", "no volume is modified"),
+    Gap(CLAIMS, "spec.dataSourceRef", "the source is neither awaited nor copied"),
+    Gap(PODS, "spec.resourceClaims", "the pod is not scheduled"),
+    Gap(PODS, "spec.volumes.ephemeral", "no claim is created, so the pod is not scheduled"),
+    Gap(PODS, "spec.initContainers.restartPolicyRules", "exit codes do not decide about restarts"),
+    Gap(PODS, "spec.containers.restartPolicy", "the restartPolicy of the pod applies, without restartPolicyRules"),
+    Gap(PODS, "", "the containers never start", subresource="ephemeralcontainers"),
+    Gap(PODS, "", "the status does not report the new resources", subresource="resize"),
+    Gap(
+        ("services",),
+        "metadata.annotations",
+        "topology-mode: Auto gives endpoints no hints",
+        lambda found: any(found.get(f"service.kubernetes.io/{name}") in ("Auto", "auto") for name in TOPOLOGY_ANNOTATIONS),
+    ),
+)
+
+
+class Unimplemented(Admission):
+    """Warns of the gaps that a write meets, also in its pod template. It is the last plugin, so rejected writes get none."""
+
+    resources = (*dict.fromkeys(resource for gap in GAPS for resource in gap.resources), *TEMPLATES)
+
+    def validate(self, write: Write, context: Context) -> Operation[None]:
+        kind, subresource = write.target.kind, write.target.subresource
+        if write.value is not None:
+            context.warnings += _warnings(write.value, kind.resource, subresource, kind.name)
+            if kind.resource in TEMPLATES and not subresource:
+                context.warnings += _warnings(template_of(write.value, kind.resource), "pods", "", "Pod")
+        return
+        yield
+
+
+def _warnings(value: Object, resource: str, subresource: str, kind: str) -> Iterator[str]:
+    for gap in GAPS:
+        is_about = resource in gap.resources and subresource == gap.subresource
+        if is_about and (not gap.field or any(map(gap.applies, _values(value, gap.field)))):
+            yield gap.warning(kind)
+
+
+def _values(value: Object, path: str) -> list[Any]:
+    """The values at a path. Each element of a list counts as one."""
+    values = [value]
+    for name in path.split("."):
+        found = [each[name] for each in values if each.get(name) is not None]
+        values = [element for each in found for element in (each if isinstance(each, list) else (each,))]
+    return values
