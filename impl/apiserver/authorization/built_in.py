@@ -139,12 +139,6 @@ CLUSTER_ROLES: dict[str, tuple[Object, ...]] = {
         _on("get", CORE, "serviceaccounts"),
     ),
     "system:node-problem-detector": (_on("get", CORE, "nodes"), _on("patch", CORE, "nodes/status"), RECORD_EVENTS),
-    "system:kubelet-api-admin": (
-        _on(READ, CORE, "nodes"),
-        _on("proxy", CORE, "nodes"),
-        _on("*", CORE, "nodes/log nodes/metrics nodes/proxy nodes/stats"),
-        _on("*", CORE, "nodes/configz nodes/healthz nodes/pods"),
-    ),
     "system:node-bootstrapper": (REQUEST_CERTIFICATES,),
     "system:auth-delegator": DELEGATE,
     "system:kube-aggregator": (_on(READ, CORE, "endpoints services"),),
@@ -185,6 +179,12 @@ CLUSTER_ROLES: dict[str, tuple[Object, ...]] = {
     },
     "system:service-account-issuer-discovery": (
         _urls("/.well-known/openid-configuration /.well-known/openid-configuration/ /openid/v1/jwks /openid/v1/jwks/"),
+    ),
+    "system:kubelet-api-admin": (
+        _on(READ, CORE, "nodes"),
+        _on("proxy", CORE, "nodes"),
+        _on("*", CORE, "nodes/log nodes/metrics nodes/proxy nodes/stats"),
+        _on("*", CORE, "nodes/configz nodes/healthz nodes/pods"),
     ),
     "system:node-proxier": (
         _on("list watch", CORE, "endpoints services"),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
@@ -26,7 +26,14 @@ def allows(rule: Object, wanted: Attributes) -> bool:
     )
 
 
-def permissions(rule: Object, user: User) -> Iterator[Attributes]:
+def uncovered(rules: Iterable[Object], held: Sequence[Object], user: User) -> Iterator[Attributes]:
+    """What some rules allow and the held ones do not. A rule for all names is covered only by rules for all names."""
+    for rule in rules:
+        candidates = [own for own in held if rule.get("resourceNames") or not own.get("resourceNames")]
+        yield from (each for each in _permissions(rule, user) if not any(allows(own, each) for own in candidates))
+
+
+def _permissions(rule: Object, user: User) -> Iterator[Attributes]:
     """Each single thing that a rule allows."""
     verbs, names = rule.get("verbs") or (), rule.get("resourceNames") or ("",)
     for group, full_resource, verb, name in product(rule.get("apiGroups") or (), rule.get("resources") or (), verbs, names):
@@ -34,11 +41,6 @@ def permissions(rule: Object, user: User) -> Iterator[Attributes]:
         yield Attributes(user, verb, group, resource if subresource else full_resource, subresource, name=name)
     for url, verb in product(rule.get("nonResourceURLs") or (), verbs):
         yield Attributes(user, verb, path=url)
-
-
-def covers(rule: Object, permission: Attributes) -> bool:
-    """Whether a rule includes a permission. One without a name is for all names, which no list of names includes."""
-    return allows(rule, permission) and bool(permission.name or not rule.get("resourceNames"))
 
 
 def _has(rule: Object, field: str, value: str) -> bool:

@@ -7,13 +7,14 @@ from collections.abc import Iterable
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
 from kubeproof.impl.apiserver.authorization.authorizer import EVERYTHING
 from kubeproof.impl.apiserver.authorization.rbac import role_of
-from kubeproof.impl.apiserver.authorization.rules import covers, permissions
+from kubeproof.impl.apiserver.authorization.rules import uncovered
 from kubeproof.impl.apiserver.context import Admission, Context, Write
-from kubeproof.impl.apiserver.errors import ApiError, quoted
+from kubeproof.impl.apiserver.errors import ApiError, bad_request, quoted
 from kubeproof.impl.apiserver.registry.role import ROLES
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.users import MASTERS
 from kubeproof.impl.apiserver.writes import not_found
 
 OF_GARBAGE_COLLECTOR = "ownerReferences", "finalizers", "managedFields"
@@ -43,7 +44,8 @@ class Escalation(Admission):
 
     def admit(self, write: Write, context: Context) -> Operation[None]:
         value, old = write.value, write.old
-        if value is not None and (old is None or _granting(value) != _granting(old)):
+        is_checked = MASTERS not in context.user.groups
+        if is_checked and value is not None and (old is None or _granting(value) != _granting(old)):
             if "roleRef" in value:
                 self._check_binding(write, value, context)
             else:
@@ -55,10 +57,12 @@ class Escalation(Admission):
         reference, namespace = binding["roleRef"], write.target.namespace
         kind, name = reference.get("kind") or "", reference.get("name") or ""
         wanted = Attributes(context.user, "bind", reference["apiGroup"], f"{kind.lower()}s", namespace=namespace, name=name)
-        if context.authorizer.decide(wanted).is_allowed:
-            return
         if kind not in ("Role", "ClusterRole"):
             raise ApiError(500, "", f"unsupported role reference kind: {quoted(kind)}")
+        if context.authorizer.decide(wanted).is_allowed:
+            return
+        if not name or (kind == "Role" and not namespace):
+            raise bad_request(f"{'Namespace' if name else 'Name'} parameter required.")
         role = role_of(self._caches, {"metadata": {"namespace": namespace}, "roleRef": reference})
         if role is None:
             raise not_found(write.target._replace(name=name))  # the real server, too, names the resource of the request
@@ -78,12 +82,14 @@ def _require_held(rules: Iterable[Object], write: Write, context: Context) -> No
     if missing := _not_held(rules, write, context):
         user = f"user {quoted(context.user.name)} (groups={_listed(context.user.groups)})"
         lines = "\n".join(_described(missing))
+        if error := context.authorizer.grants(context.user, write.target.namespace).error:
+            lines += f"; resolution errors: [{error}]"
         raise _refusal(write, context, f"{user} is attempting to grant RBAC permissions not currently held:\n{lines}")
 
 
 def _not_held(rules: Iterable[Object], write: Write, context: Context) -> list[Attributes]:
     held = context.authorizer.grants(context.user, write.target.namespace).rules
-    return [each for rule in rules for each in permissions(rule, context.user) if not any(covers(own, each) for own in held)]
+    return [*uncovered(rules, held, context.user)]
 
 
 def _described(missing: Iterable[Attributes]) -> list[str]:
