@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.errors import quoted
+from kubeproof.impl.apiserver.registry.pod_annotations import APPARMOR
 from kubeproof.impl.apiserver.strategy import Object
 
 DEFAULT_CAPABILITIES = (
@@ -24,7 +25,6 @@ SYSCTLS = {
     **{f"net.ipv4.tcp_{each}": 29 for each in ("keepalive_time", "fin_timeout", "keepalive_intvl", "keepalive_probes")},
     **{f"net.ipv4.tcp_{each}": 32 for each in ("rmem", "wmem")},
 }
-APPARMOR_ANNOTATION = "container.apparmor.security.beta.kubernetes.io/"
 SECCOMP_ANNOTATION = "seccomp.security.alpha.kubernetes.io/"
 HANDLERS = "livenessProbe", "readinessProbe", "startupProbe", "lifecycle.postStart", "lifecycle.preStop"
 
@@ -102,7 +102,7 @@ def _app_armor(pod: _Pod) -> Iterator[Violation]:
     annotations = sorted(
         f"{name}={quoted(value)}"
         for name, value in pod.annotations.items()
-        if name.startswith(APPARMOR_ANNOTATION) and value not in ("", "runtime/default") and not value.startswith("localhost/")
+        if name.startswith(APPARMOR) and value not in ("", "runtime/default") and not value.startswith("localhost/")
     )
     if values := sorted({*found.values}) + annotations:
         who = " and ".join(filter(None, (found.who, annotations and _plural("annotation", annotations))))

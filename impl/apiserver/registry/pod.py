@@ -60,6 +60,7 @@ class PodStrategy(Strategy):
     def prepare_for_create(self, value: Object) -> None:
         pod_spec.share_account(value["spec"])
         pod_scheduling.merge_label_keys(value["spec"], value["metadata"].get("labels") or {})
+        pod_annotations.copy_app_armor(value)
         value["status"] = {"phase": "Pending", "qosClass": quality_of_service(value["spec"])}
         if value["spec"].get("schedulingGates"):
             set_condition(value["status"], GATED, value["metadata"]["creationTimestamp"])
