@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from random import Random
@@ -11,7 +12,7 @@ from typing import Any, NamedTuple
 from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference, VersionBetween
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import PATTERNS, Comparison, Difference, VersionBetween
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
@@ -136,6 +137,8 @@ class ApiChecker(ComparingChecker):
             raise CannotBeJudged(f"path: expected a resource that the reference serves, got {request.path}")
         if exchange.method == "HEAD":
             return response.code, None
+        if response.code >= 400 and isinstance(body, dict):
+            return response.code, _with_any_suffix(response.body, exchange.answer, body)
         if not isinstance(response.body, Watch):
             return response.code, self._in_any_version(request, response.body, exchange.answer)
         watch = OpenWatch(response.body, self._version(request))
@@ -173,6 +176,16 @@ class ApiChecker(ComparingChecker):
         if name not in self._watches:
             raise CannotBeJudged(f"close: expected an open watch, got {name!r}")
         return 200, self._watches.pop(name).events(self._clock())
+
+
+def _with_any_suffix(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
+    """A Status with the recorded name of a rejected object, if both servers have generated its name."""
+    match sent, status, recorded:
+        case {"metadata": {"generateName": str(prefix)}}, {"details": {"name": str(own)}}, {"details": {"name": str(seen)}}:
+            generated = re.compile(re.escape(prefix) + PATTERNS["suffix"])
+            if not sent["metadata"].get("name") and generated.fullmatch(own) and generated.fullmatch(seen):
+                return status | {"details": status["details"] | {"name": seen}}
+    return status
 
 
 def _normal_form(recorded: Any) -> Any:

@@ -5,8 +5,10 @@ What a server chooses freely, such as uids and versions, stays; comparison.py re
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable
+from functools import partial
 from typing import Any
 
 Object = dict[str, Any]
@@ -76,6 +78,8 @@ def _field(name: str, value: Any) -> Any:
     if name == "causes" and _are_objects(value):
         causes = {(str(cause.get("field", "")), str(cause.get("reason", ""))) for cause in value}
         return [{"field": field, "reason": reason} for field, reason in sorted(causes)]
+    if name in ("resourceRules", "nonResourceRules") and _are_objects(value):
+        return sorted(value, key=partial(json.dumps, sort_keys=True))  # a rules review lists them in the order of a Go map
     if name == "columnDefinitions" and _are_objects(value):
         return [{field: each for field, each in column.items() if field != "description"} for column in value]
     if name == "metadata" and isinstance(value, dict) and value.get("continue"):
