@@ -7,6 +7,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.apiserver.messages import Request
@@ -25,9 +26,11 @@ def in_default(resource: str) -> str:
 class Client:
     """Sends requests. A minute passes when `wait` is called. `warnings` are those of the last answer."""
 
-    def __init__(self, bugs: Bugs = AS_RELEASED) -> None:
+    def __init__(self, bugs: Bugs = AS_RELEASED, access: Access = OPEN) -> None:
         self.minute, self.warnings = 0, list[str]()
-        self.server = Alone(lambda: f"2026-01-01T00:{self.minute:02}:00Z", Random(1), bugs=bugs, libraries=LIBRARIES)
+        self.server = Alone(
+            lambda: f"2026-01-01T00:{self.minute:02}:00Z", Random(1), bugs=bugs, libraries=LIBRARIES, access=access
+        )
 
     def wait(self) -> None:
         self.minute += 1

@@ -1,0 +1,53 @@
+"""The warnings about what is stored but not acted on."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.schema import type_of
+from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
+from kubeproof.tests.impl.apiserver.client import Client, in_default
+
+BY_RESOURCE = {kind.resource: kind for kind in KINDS}
+CONTAINERS = {"containers": [{"name": "a", "image": "a"}]}
+
+
+@pytest.mark.parametrize("gap", GAPS, ids=lambda gap: f"{gap.resources[0]}:{gap.field or gap.subresource}")
+def test_each_gap_names_what_exists(gap: Gap) -> None:
+    for kind in map(BY_RESOURCE.__getitem__, gap.resources):
+        assert gap.subresource in ("", *kind.strategy.subresources)
+        type_ = type_of(kind.api_version, kind.name)
+        for name in gap.field.split(".") if gap.field and type_ else ():
+            assert type_
+            type_ = (type_.element or type_).fields[name].type
+
+
+def test_a_kind_gets_one_warning_unless_it_is_rejected() -> None:
+    client, path = Client(), "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
+    client.create("a", path, spec={"podSelector": {}})
+    assert client.warnings == ["kubeproof does not implement NetworkPolicy: pods have no traffic that it could restrict"]
+    assert client.send("POST", path, {"metadata": {"name": "A"}})[0] == 422
+    assert client.warnings == []
+
+
+def test_a_field_of_pods_gets_a_warning_in_templates_too() -> None:
+    client = Client()
+    client.create("plain", in_default("podtemplates"), template={"spec": CONTAINERS})
+    assert client.warnings == []
+    claims = [{"name": "gpu", "resourceClaimName": "gpu"}]
+    client.create("gpu", in_default("podtemplates"), template={"spec": CONTAINERS | {"resourceClaims": claims}})
+    assert client.warnings == ["kubeproof does not implement spec.resourceClaims of Pod: the pod is not scheduled"]
+
+
+def test_the_manual_lists_the_table() -> None:
+    page = (Path(__file__).parents[3] / "docs" / "unimplemented.md").read_text()
+    table = page.partition("<!-- table: gaps -->")[2].partition("<!-- end -->")[0]
+    assert table.strip().splitlines()[2:] == [*map(row, GAPS)]
+
+
+def row(gap: Gap) -> str:
+    part = f"`/{gap.subresource}`" if gap.subresource else gap.field and f"`{gap.field}`"
+    return f"| {', '.join(BY_RESOURCE[each].name for each in gap.resources)} | {part or 'all'} | {gap.consequence} |"
