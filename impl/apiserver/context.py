@@ -33,6 +33,9 @@ class Context:
     """The user of the request, after impersonation."""
     authorizer: Authorizer = ALWAYS_ALLOW
     admin_token_sha256: str = ""
+    """The digest of the administrator's token, for TokenReviews."""
+    is_simulated: bool = False
+    """Whether the server is part of a simulated cluster, which has fewer controllers."""
     accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = field(default_factory=dict)
     """The tokens, with the audiences in question, that the server has accepted lately: until when, for whom, and for what."""
     bugs: Bugs = NO_BUGS

@@ -27,11 +27,13 @@ class Gap(NamedTuple):
     applies: Callable[[Any], object] = bool
     """Whether the gap concerns a value of the field."""
     subresource: str = ""
+    only_simulated: bool = False
+    """Whether only simulated clusters, such as that of `serve --masters`, lack the controller."""
 
     def warning(self, kind: str) -> str:
         """The warning for an object of a kind."""
-        part = self.field or self.subresource
-        return f"{PREFIX}does not implement {part and f'{part} of '}{kind}: {self.consequence}"
+        part, where = self.field or self.subresource, " with --masters" if self.only_simulated else ""
+        return f"{PREFIX}does not implement {part and f'{part} of '}{kind}{where}: {self.consequence}"
 
 
 def _of(group: str, *plurals: str) -> tuple[str, ...]:
@@ -65,7 +67,6 @@ GAPS = (
     Gap(CLAIMS, "spec.volumeAttributesClassName", "no volume is modified"),
     Gap(CLAIMS, "spec.dataSourceRef", "the source is neither awaited nor copied"),
     Gap(PODS, "spec.resourceClaims", "the pod is not scheduled"),
-    Gap(PODS, "spec.volumes.ephemeral", "no claim is created, so the pod is not scheduled"),
     Gap(PODS, "spec.initContainers.restartPolicyRules", "exit codes do not decide about restarts"),
     Gap(PODS, "spec.containers.restartPolicy", "the restartPolicy of the pod applies, without restartPolicyRules"),
     Gap(PODS, "", "the containers never start", subresource="ephemeralcontainers"),
@@ -76,6 +77,10 @@ GAPS = (
         "topology-mode: Auto gives endpoints no hints",
         lambda found: any(found.get(f"service.kubernetes.io/{name}") in ("Auto", "auto") for name in TOPOLOGY_ANNOTATIONS),
     ),
+    Gap(("cronjobs.batch",), "", "no Job is created", only_simulated=True),
+    Gap(("horizontalpodautoscalers.autoscaling",), "", "nothing is scaled", only_simulated=True),
+    Gap(("replicationcontrollers",), "", "no pod is created", only_simulated=True),
+    Gap(PODS, "spec.volumes.ephemeral", "no claim is created, so the pod is not scheduled", only_simulated=True),
 )
 
 
@@ -87,16 +92,18 @@ class Unimplemented(Admission):
     def validate(self, write: Write, context: Context) -> Operation[None]:
         kind, subresource = write.target.kind, write.target.subresource
         if write.value is not None:
-            context.warnings += _warnings(write.value, kind.resource, subresource, kind.name)
+            context.warnings += _warnings(write.value, kind.resource, subresource, kind.name, context)
             if kind.resource in TEMPLATES and not subresource:
-                context.warnings += _warnings(template_of(write.value, kind.resource), "pods", "", "Pod")
+                context.warnings += _warnings(template_of(write.value, kind.resource), "pods", "", "Pod", context)
         return
         yield
 
 
-def _warnings(value: Object, resource: str, subresource: str, kind: str) -> Iterator[str]:
+def _warnings(value: Object, resource: str, subresource: str, kind: str, context: Context) -> Iterator[str]:
     for gap in GAPS:
-        is_about = resource in gap.resources and subresource == gap.subresource
+        is_about = (
+            resource in gap.resources and subresource == gap.subresource and (context.is_simulated or not gap.only_simulated)
+        )
         if is_about and (not gap.field or any(map(gap.applies, _values(value, gap.field)))):
             yield gap.warning(kind)
 

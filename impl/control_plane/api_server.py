@@ -168,7 +168,12 @@ class ApiServerProcess(Process):
 
     def _context(self) -> Context:
         return Context(
-            timestamp(self.machine.wall), self._random, bugs=self.bugs, token_key=self._token_key, libraries=self._libraries
+            timestamp(self.machine.wall),
+            self._random,
+            bugs=self.bugs,
+            token_key=self._token_key,
+            is_simulated=True,
+            libraries=self._libraries,
         )
 
     # ---- messages

@@ -39,7 +39,7 @@ def test_the_token_of_another_server_is_rejected_and_not_recorded(tmp_path: Path
     run = tmp_path / "run"
     with served(tmp_path, *mode) as server:
         earlier = new_token(server)
-    with served(tmp_path, *mode, "--out", str(run)) as server, server.client() as client:
+    with served(tmp_path, *mode, "--authorization", "RBAC", "--out", str(run)) as server, server.client() as client:
         admin = server.headers
 
         def code(token: str) -> int:
@@ -49,7 +49,7 @@ def test_the_token_of_another_server_is_rejected_and_not_recorded(tmp_path: Path
             return found
 
         assert code(earlier) == 401, "the server has no key yet"
-        assert (code(new_token(server)), code(earlier)) == (200, 401)
+        assert (code(new_token(server)), code(earlier)) == (403, 401), "the first is authenticated, and has no role"
     assert earlier.rpartition(".")[2] not in run.read_text()
     assert "private" not in run.read_text()
     if "--api-only" in mode:

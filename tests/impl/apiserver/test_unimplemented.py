@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import type_of
 from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
@@ -42,6 +45,15 @@ def test_a_field_of_pods_gets_a_warning_in_templates_too() -> None:
     assert client.warnings == ["kubeproof does not implement spec.resourceClaims of Pod: the pod is not scheduled"]
 
 
+@pytest.mark.parametrize("is_simulated", [False, True])
+def test_simulated_clusters_have_more_gaps(is_simulated: bool) -> None:
+    server, template = Client().server, {"metadata": {"labels": {"a": "b"}}, "spec": CONTAINERS}
+    body = json.dumps({"metadata": {"name": "a"}, "spec": {"template": template}}).encode()
+    request = Request("POST", in_default("replicationcontrollers"), body=body)
+    response = server.run(server.api.handle(request, replace(server.context(), is_simulated=is_simulated)))
+    assert (response.code, len(response.warnings)) == (201, is_simulated)
+
+
 def test_the_manual_lists_the_table() -> None:
     page = (Path(__file__).parents[3] / "docs" / "unimplemented.md").read_text()
     table = page.partition("<!-- table: gaps -->")[2].partition("<!-- end -->")[0]
@@ -50,4 +62,5 @@ def test_the_manual_lists_the_table() -> None:
 
 def row(gap: Gap) -> str:
     part = f"`/{gap.subresource}`" if gap.subresource else gap.field and f"`{gap.field}`"
-    return f"| {', '.join(BY_RESOURCE[each].name for each in gap.resources)} | {part or 'all'} | {gap.consequence} |"
+    kinds = ", ".join(BY_RESOURCE[each].name for each in gap.resources)
+    return f"| {kinds} | {part or 'all'} | {gap.only_simulated * 'with `--masters`: '}{gap.consequence} |"
