@@ -11,6 +11,8 @@ import pytest
 from kubeproof.impl.apiserver.discovery import Discovery
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.strategy import Kind
+from kubeproof.impl.protobuf import as_data, read_fields
+from kubeproof.tests.impl.apiserver.test_custom_validation import TEXT, fields, serving, version
 from tests.impl.apiserver.client import Client
 
 AGGREGATED = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json"}
@@ -94,3 +96,23 @@ def test_openapi_follows_custom_kinds() -> None:
         "com.example.v1beta1.Backup"
     ]
     assert schema["properties"].keys() == {"apiVersion", "kind", "metadata", "size"}
+
+
+def test_openapi_v2_omits_what_would_make_kubectl_refuse_valid_objects() -> None:
+    spec = fields(a=TEXT | {"nullable": True}, b=TEXT | {"default": "b", "anyOf": [{"maxLength": 1}]}) | {"required": ["a", "b"]}
+    document = serving(version(spec)).get("/openapi/v2")
+    definitions = json.loads(document)["definitions"]
+    assert definitions["com.example.v1.Clock"]["properties"]["spec"] == fields(a={}, b=TEXT) | {"required": ["b"]}
+    assert definitions["io.k8s.apimachinery.pkg.api.resource.Quantity"]["type"] == "string"
+    assert {each.decode() for each in re.findall(rb'"\$ref":"#/definitions/([^"]+)"', document)} <= definitions.keys()
+
+
+def test_openapi_v2_has_the_same_definitions_in_protobuf() -> None:
+    client = Client()
+    _, data = client.send("GET", "/openapi/v2", None, {"Accept": "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"})
+    named = [dict(read_fields(as_data(each))) for _, each in read_fields(as_data(dict(read_fields(data))[9]))]
+    assert [as_data(each[1]).decode() for each in named] == [*json.loads(client.get("/openapi/v2"))["definitions"]]
+
+
+def test_the_version_has_the_fields_that_generated_clients_require() -> None:
+    assert Client().get("/version").keys() >= {"buildDate", "compiler", "gitCommit", "gitTreeState", "goVersion", "platform"}
