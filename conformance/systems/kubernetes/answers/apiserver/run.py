@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from random import Random
 from typing import Any, NamedTuple
@@ -46,6 +47,10 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     if options.revision > 1:
         raise InvalidInput(path, 1, "options.revision: expected a server that began without objects, not with those of --data")
     return run, RunChecker(options)
+
+
+ABOUT_RELEASE = re.compile(r"^request \d+: GET /(?:version|openapi)(?:[/?]|$)")
+"""Requests for documents that describe the release of kubeproof which wrote the Run, and no state of the cluster."""
 
 
 class _Waiting(NamedTuple):
@@ -146,6 +151,8 @@ class RunChecker(ComparingChecker):
         expected = self._responses.pop(seen.number, None)
         if expected is None:
             raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {seen.number}")
+        if ABOUT_RELEASE.search(self._names[seen.number]):
+            return
         if expected.code != seen.code:
             raise OtherAnswer(line, self._names[seen.number], Difference("code", expected.code, seen.code))
         if seen.body is not UNSET:
