@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from http.client import HTTPSConnection
 
@@ -66,3 +67,11 @@ def test_yaml(server: Server, client: HTTPSConnection) -> None:
     response = client.getresponse()
     assert response.getheader("Content-Type") == "application/yaml"
     assert b"\ndata:\n  time: '12:30'\n" in response.read()
+
+
+def test_a_response_and_its_watch_event_have_the_same_managed_fields(server: Server, client: HTTPSConnection) -> None:
+    """Go compares managedFields as bytes."""
+    client.request("POST", MAPS, b'{"metadata": {"name": "order"}, "data": {"b": "", "a": ""}}', server.headers)
+    written = json.load(client.getresponse())["metadata"]["managedFields"]
+    client.request("GET", f"{MAPS}?watch=1&fieldSelector=metadata.name=order&timeoutSeconds=1", headers=server.headers)
+    assert json.dumps(written, separators=(",", ":")).encode() in client.getresponse().read()

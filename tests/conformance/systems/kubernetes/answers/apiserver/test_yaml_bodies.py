@@ -30,10 +30,10 @@ def test_scalars(text: str, value: Any) -> None:
     [
         ('{"a": 1}', '{"a": 1}'),
         ("", "null"),
-        ("a: 1\na: 2", '{"a":1,"a":2}'),  # the server reports the duplicate
-        ("1: x\nno: z", '{"1":"x","false":"z"}'),
-        ("a: &x [1]\nb: *x", '{"a":[1],"b":[1]}'),
-        ("a: &x {k: 1, l: 2}\nb: {<<: *x, k: 3}", '{"a":{"k":1,"l":2},"b":{"k":3,"l":2}}'),
+        ("a: 1\na: 2", '{"a":1,\n"a":2}'),  # the server reports the duplicate, with its line
+        ("1: x\nno: z", '{"1":"x",\n"false":"z"}'),
+        ("a: &x [1]\nb: *x", '{"a":[1],\n"b":[1]}'),
+        ("a: &x {k: 1, l: 2}\nb: {<<: *x, k: 3}", '{"a":{"k":1,"l":2},\n"b":{"k":3,"l":2}}'),
         ("a: 1\n---\nb: [", '{"a":1}'),
     ],
 )
