@@ -6,10 +6,10 @@ import asyncio
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
-from urllib.parse import parse_qs
 
 from kubeproof.conformance.serve.http import Receive, Send, send_head, until_closed
 from kubeproof.conformance.serve.remote_command import send_result
+from kubeproof.impl.apiserver.actions.streams import FLAGS
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
@@ -49,12 +49,12 @@ class PodStreams:
         if container is None:
             return False
         if found[2] == "exec":
-            await self._execute(container, request.query, scope)
+            await self._execute(container, request, scope)
             return True
-        text = self._logs(container, request.query)
+        text = self._logs(container, request)
         await send_head(send, Response(200), "text/plain")
         await send({"type": "http.response.body", "body": text, "more_body": True})
-        if _is_set(request.query, "follow") and not _is_set(request.query, "previous"):
+        if request.is_set("follow") and not request.is_set("previous"):
             closed = asyncio.ensure_future(until_closed(receive))
             while not (self.is_stopping or closed.done()) and _is_running(self._container(path, name)):
                 await asyncio.wait([closed], timeout=POLL_S)
@@ -74,42 +74,37 @@ class PodStreams:
         pairs = ((spec, status) for spec in specs for status in statuses if spec["name"] == status["name"] == name)
         return next((Container(pod, *pair) for pair in pairs), None)
 
-    def _logs(self, container: Container, query: Mapping[str, str]) -> bytes:
+    def _logs(self, container: Container, request: Request) -> bytes:
         """The logs of the present or the previous run (kubelet.go, validateContainerLogStatus)."""
         state, previous = container.status.get("state", {}), container.status.get("lastState", {}).get("terminated")
-        run = previous if _is_set(query, "previous") else state.get("running") or state.get("terminated") or previous
-        if run is None and _is_set(query, "previous"):
+        run = previous if request.is_set("previous") else state.get("running") or state.get("terminated") or previous
+        if run is None and request.is_set("previous"):
             raise bad_request(f"previous terminated {container} not found")
         if run is None:
             reason = state.get("waiting", {}).get("reason", "")
             reason = "trying and failing to pull image" if reason == "ImagePullBackOff" else reason
             raise bad_request(f"{container} is waiting to start: {reason}")
-        prefix = f"{run.get('startedAt')} " if _is_set(query, "timestamps") else ""
+        prefix = f"{run.get('startedAt')} " if request.is_set("timestamps") else ""
         lines = [prefix + line for line in self._stand_in.logs(container.pod, container.spec).splitlines(keepends=True)]
-        tail = _count(query, "tailLines")
+        tail = _count(request.query, "tailLines")
         text = "".join(lines if tail is None else lines[max(0, len(lines) - tail) :])
-        return text.encode(errors="replace")[: _count(query, "limitBytes")]
+        return text.encode(errors="replace")[: _count(request.query, "limitBytes")]
 
-    async def _execute(self, container: Container, query: Mapping[str, str], scope: Mapping[str, Any]) -> None:
+    async def _execute(self, container: Container, request: Request, scope: Mapping[str, Any]) -> None:
         if not _is_running(container):
             raise ApiError(
                 500, "InternalError", f'unable to upgrade connection: container not found ("{container.spec["name"]}")'
             )
-        command = parse_qs(scope["query_string"].decode("latin-1"), keep_blank_values=True).get("command", [])
-        flags = {name for name in ("stdin", "stdout", "stderr", "tty") if _is_set(query, name)}
+        flags = {name for name in FLAGS if request.is_set(name)}
         headers: dict[str, str] = {}
         for name, value in scope["headers"]:  # client-go repeats a header for each protocol that it offers
             headers[name.decode("latin-1")] = f"{headers.get(name.decode('latin-1'), '')},{value.decode('latin-1')}".lstrip(",")
-        result = self._stand_in.execute(container.pod, container.spec, command)
+        result = self._stand_in.execute(container.pod, container.spec, request.command)
         await send_result(result, flags, headers, scope.get("take_over"))
 
 
 def _is_running(container: Container | None) -> bool:
     return container is not None and "running" in container.status.get("state", {})
-
-
-def _is_set(query: Mapping[str, str], name: str) -> bool:
-    return query.get(name, "0").lower() not in ("0", "false")
 
 
 def _count(query: Mapping[str, str], name: str) -> int | None:

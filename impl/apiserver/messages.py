@@ -21,7 +21,20 @@ class Request(NamedTuple):
         """A request to a path with a query, as HTTP has it."""
         path, _, query = url.partition("?")
         lower = {name.lower(): value for name, value in (headers or {}).items()}
-        return cls(method, unquote(path), dict(parse_qsl(query, keep_blank_values=True)), lower, body)
+        pairs = parse_qsl(query, keep_blank_values=True)
+        parameters = dict(pairs)
+        if "command" in parameters:
+            parameters["command"] = "\0".join(value for name, value in pairs if name == "command")
+        return cls(method, unquote(path), parameters, lower, body)
+
+    @property
+    def command(self) -> list[str]:
+        """The words of the command of `exec`, whose parameter is repeated. No word of a command contains a null byte."""
+        return self.query["command"].split("\0") if "command" in self.query else []
+
+    def is_set(self, name: str) -> bool:
+        """Whether a boolean parameter is true (apimachinery, pkg/runtime/conversion.go)."""
+        return self.query.get(name, "0").lower() not in ("0", "false")
 
     @property
     def url(self) -> str:

@@ -1,12 +1,14 @@
 """Subresources of pods that the API server passes on to the kubelet (kubernetes, pkg/registry/core/pod/strategy.go).
 
-The reference runs no containers: their logs are empty, and nothing can be executed in them.
+The reference runs no containers: their logs are empty, and nothing can be executed in them. `kubeproof serve` replaces these
+two responses with those of a stand-in.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
+from kubeproof.impl.apiserver.actions.subresources import admitted
 from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, method_not_allowed
 from kubeproof.impl.apiserver.messages import Request
@@ -16,6 +18,8 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import read
 
 CONTAINERS = ("initContainers", "containers", "ephemeralContainers")
+OPTIONS = {"attach": "PodAttachOptions", "exec": "PodExecOptions", "portforward": "PodPortForwardOptions"}
+FLAGS = ("stdin", "stdout", "stderr", "tty")
 
 
 def log(_admission: Admission, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
@@ -27,10 +31,15 @@ def log(_admission: Admission, target: Target, request: Request, _context: Conte
     return (200, "") if pod["spec"].get("nodeName") else (204, None)
 
 
-def stream(_admission: Admission, target: Target, request: Request, _context: Context) -> Operation[tuple[int, Any]]:
+def stream(admission: Admission, target: Target, request: Request, context: Context) -> Operation[tuple[int, Any]]:
     """Reject a request to /attach, /exec or /portforward."""
     if request.method not in ("GET", "POST"):
         raise method_not_allowed()
+    options = {"container": request.query.get("container"), "command": request.command} | {
+        name: request.is_set(name) for name in FLAGS
+    }
+    given = {name: value for name, value in options.items() if value}
+    yield from admitted(admission, target, {"kind": OPTIONS[target.subresource], "apiVersion": "v1", **given}, context)
     pod = yield from read(target)
     if target.subresource != "portforward":
         _require_container(pod, request.query.get("container", ""))

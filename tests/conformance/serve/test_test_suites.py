@@ -45,6 +45,18 @@ metadata:
   name: web
   annotations: {kubeproof.io/logs.a: "one\\ntwo", kubeproof.io/exec-output.a: PONG, kubeproof.io/exec-exit-code.a: "7"}
 spec: {containers: [{name: a, image: web}, {name: b, image: web}, {name: c, image: missing}]}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: no-rm}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CONNECT], resources: [pods/exec]}]}
+  validations: [{expression: "object.command != ['rm', 'a']", message: nothing is removed}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: no-rm}
+spec: {policyName: no-rm, validationActions: [Deny]}
 """
 CONFIG_MAP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, %s}"
 
@@ -201,8 +213,9 @@ def test_logs_and_rejected_commands(cluster: Cluster, path: str, code: int, text
         (f"-c b -i -- echo {'a' * 200} b", 0, f"{'a' * 200} b\n", ""),
         ("-c b -- ls", 0, "", "no container runs"),
         ("-c a --as stranger -- ls", 1, "", "forbidden"),
+        ("-c a -- rm a", 1, "", "nothing is removed"),
     ],
-    ids=["configured", "echo", "default", "forbidden"],
+    ids=["configured", "echo", "default", "forbidden", "denied"],
 )
 def test_exec(cluster: Cluster, tmp_path: Path, websockets: str, arguments: str, code: int, output: str, errors: str) -> None:
     environment = os.environ | cluster.environment | {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS": websockets, "HOME": str(tmp_path)}
