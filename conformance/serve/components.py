@@ -37,7 +37,7 @@ def control_plane(
     """
     found = machines(nodes)
     for machine in found:
-        machine.behaviours = StandIn(rules).behaviour
+        machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
     masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True)
     return (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))

@@ -7,7 +7,7 @@ from functools import partial
 from math import inf
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent_unless_gone
+from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Step, Watched, no_keys, sent_unless_gone
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Requests, answered
 from kubeproof.impl.client.requests import NODES, PODS, Object, delete, replace
@@ -17,7 +17,7 @@ from kubeproof.impl.node.admission import Rejection, rejection
 from kubeproof.impl.node.bugs import NO_BUGS, Bugs
 from kubeproof.impl.node.heartbeats import beat
 from kubeproof.impl.node.machine import Machine
-from kubeproof.impl.node.pod_status import ENDED, reported
+from kubeproof.impl.node.pod_status import ENDED, problems, reported
 from kubeproof.impl.node.pods import NodePod, cared_for, next_time, stop
 from kubeproof.impl.scheduler.framework import NodeInfo, ObjectInfo, PodInfo
 
@@ -34,7 +34,7 @@ def _uids(_view: View, change: Change) -> Iterable[str]:
     return {each["metadata"]["uid"] for each in (change.old, change.new) if each}
 
 
-def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, now: float) -> Step:
+def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, now: float) -> Reporting:
     """Look after the containers of a pod, then report their state. When they have ended, a deleted pod may go."""
     pod, known = next(iter(view.select(PODS, by_uid, uid)), None), machine.pods.get(uid)
     if pod is None:
@@ -59,6 +59,8 @@ def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, 
     if known and not has_ended:
         new = reported(pod, known, machine.address, now, timestamp(now + machine.clock_s))
         if new["status"] != pod["status"]:
+            if machine.writes_events:
+                yield from problems(pod, new)
             pod = (yield from sent_unless_gone(_report(pod, new["status"]))) or pod
     if is_deleted and not (known and known.is_running(now)):
         yield from _let_go(machine, pod, bugs)

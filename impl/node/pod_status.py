@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Generator
 from hashlib import sha256
 
 from kubeproof.impl.client.conditions import Condition, has_condition, with_conditions
+from kubeproof.impl.client.reports import WARNING, Report
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.node.containers import Run
@@ -28,6 +30,21 @@ def reported(pod: Object, known: NodePod, host: str, now: float, clock: str) -> 
     status |= {"initContainerStatuses": statuses[:inits]} if inits else {}
     new = pod | {"status": pod["status"] | status | {"containerStatuses": statuses[inits:]}}
     return with_conditions(new, _conditions(new, all_parts, now), clock)
+
+
+def problems(old: Object, new: Object) -> Generator[Report, object, None]:
+    """A warning for each container that has begun to wait because something is wrong."""
+    before = _waiting(old)
+    for name, state in _waiting(new).items():
+        if "message" in state and state != before.get(name):
+            is_crashing = state["reason"] == "CrashLoopBackOff"
+            message = f"Back-off restarting failed container {name}" if is_crashing else state["message"]
+            yield Report(new, "BackOff" if state["reason"].endswith("BackOff") else "Failed", message, WARNING, "kubelet")
+
+
+def _waiting(pod: Object) -> dict[str, Object]:
+    statuses = (*pod["status"].get("initContainerStatuses", ()), *pod["status"].get("containerStatuses", ()))
+    return {each["name"]: each["state"]["waiting"] for each in statuses if "waiting" in each.get("state", ())}
 
 
 def _phase(pod: Object, known: NodePod, all_parts: list[Part], now: float) -> str:

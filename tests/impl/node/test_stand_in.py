@@ -75,6 +75,21 @@ def test_pods(metadata: Any, spec: Any, container: Any, expected: str) -> None:
     assert state(world_with(metadata, spec, **container)) == expected
 
 
+@pytest.mark.parametrize(
+    ("behavior", "expected"),
+    [
+        ("runs", []),
+        ("fails", [("BackOff", "Back-off restarting failed container main")]),
+        ("unpullable", [("BackOff", 'Back-off pulling image "web"')]),
+    ],
+)
+def test_events_say_what_is_wrong(behavior: str, expected: list[tuple[str, str]]) -> None:
+    world = world_with(annotated(behavior=behavior), {}, image="web")
+    world.machines[0].writes_events = True
+    world.wait(60)
+    assert [(each["reason"], each["message"]) for each in world.send("GET", "/api/v1/events")["items"]] == expected
+
+
 def test_a_slow_container_becomes_ready_later() -> None:
     world = world_with({}, {}, "web=slow")
     assert [state(world, 29), state(world, 2)] == ["Running running", "Running ready"]
