@@ -19,6 +19,7 @@ import click
 from click.core import ParameterSource
 
 from kubeproof.conformance.report.results import check_lines, printable
+from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.extras import how_to_get
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import exit_code
@@ -225,13 +226,14 @@ def serve(
     if plan:
         _serve_masters(plan, without, address, port, kubeconfig, out, authorization)
         return 0
-    from kubeproof.conformance.schedule.configuration import configured
-
-    with _extra_needed():
+    with _extra_needed(), without_collector():
+        from kubeproof.conformance.schedule.configuration import configured
         from kubeproof.conformance.serve import components, server
-    from kubeproof.conformance.serve.destinations import Destinations
-    from kubeproof.conformance.serve.manifests import read_manifests
-    from kubeproof.impl.node.stand_in import StandIn
+        from kubeproof.conformance.serve.destinations import Destinations
+        from kubeproof.conformance.serve.manifests import read_manifests
+        from kubeproof.impl.node.stand_in import StandIn
+
+        gc.set_threshold(*components.GARBAGE_THRESHOLDS)
 
     def ready(url: str, config: Path) -> None:
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
@@ -277,9 +279,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
     from kubeproof.conformance.record.interruption import ended_by_signals
     from kubeproof.conformance.serve.background import IN_CLUSTER, running
     from kubeproof.conformance.serve.command import run_command
-    from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS
 
-    gc.set_threshold(*GARBAGE_THRESHOLDS)
     with ended_by_signals(), TemporaryDirectory(prefix="kubeproof-") as folder:
         with running(options, Path(options.out or Path(folder, "run.ndjson"))) as cluster:
             inherited = {name: value for name, value in os.environ.items() if name not in IN_CLUSTER}

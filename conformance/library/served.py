@@ -27,6 +27,7 @@ def serve(
     images: Iterable[str] = (),
     nodes: int = 3,
     authorization: Authorization = "RBAC",
+    services: Iterable[str] = (),
     out: File | None = None,
 ) -> Iterator[Cluster]:
     """Run a cluster in a thread during a `with` block, with the manifests of some files and folders.
@@ -36,6 +37,7 @@ def serve(
     """
     from kubeproof.conformance.serve.background import running
     from kubeproof.conformance.serve.components import control_plane
+    from kubeproof.conformance.serve.destinations import Destinations
     from kubeproof.conformance.serve.manifests import read_manifests
     from kubeproof.conformance.serve.server import Options
     from kubeproof.impl.node.stand_in import Rule, StandIn
@@ -51,6 +53,7 @@ def serve(
     options = Options(
         components=lambda root_ca: control_plane(nodes, Random(), root_ca=root_ca, rules=rules),
         authorization=authorization,
+        webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
         stand_in=StandIn(rules),
         manifests=read_manifests(map(os.fspath, apply)),
     )

@@ -9,7 +9,6 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.own_file import MODULE, File
 from kubeproof.conformance.schedule.objects import read_values
 from kubeproof.impl.scheduler.configuration import API_VERSION, KIND, Configuration, read
 from kubeproof.impl.scheduler.framework import Plugin
@@ -48,6 +47,8 @@ def _enabling(plugins: Mapping[str, type[Plugin]]) -> Any:
 
 def _plugins(path: str, stack: ExitStack) -> Mapping[str, type[Plugin]]:
     """The classes in a file that are plugins, by their names."""
+    from kubeproof.conformance.scenarios.own_file import MODULE, File  # it imports numpy, which would slow the start of serve
+
     if not path.endswith(".py"):
         raise InvalidInput(path, None, "expected a Python file, FILE.py")
     module = stack.enter_context(File(Path(path)).imported())

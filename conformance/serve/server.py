@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Sequence
@@ -18,7 +17,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.record.interruption import ended_by_signals
 from kubeproof.conformance.serve.application import Application
-from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS, Components
+from kubeproof.conformance.serve.components import Components
 from kubeproof.conformance.serve.credentials import NAME, certificate, write_kubeconfig
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.handler import Clock, Handler
@@ -64,7 +63,6 @@ class Options(NamedTuple):
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
     """Serve until SIGTERM or Ctrl-C. `ready` is called with the URL and the kubeconfig. Raises InvalidInput."""
-    gc.set_threshold(*GARBAGE_THRESHOLDS)
     with ended_by_signals():
         run(options, ready)
 

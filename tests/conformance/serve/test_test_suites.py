@@ -96,6 +96,13 @@ def test_a_command_that_sends_no_request_keeps_its_exit_code() -> None:
     assert (result.return_value, "no Run to check" in result.output) == (0, True)
 
 
+def test_large_libraries_are_not_loaded_for_the_start() -> None:
+    command = [sys.executable, "-X", "importtime", server.PROGRAM, "serve", "--", "sh", "-c", "echo started >&2; kill -INT $$"]
+    imports, started, _ = subprocess.run(command, capture_output=True, text=True, check=False).stderr.partition("started\n")
+    assert started
+    assert not {"numpy", "re2", "cel_expr_python", "grpc", "z3"} & {line.split()[-1] for line in imports.splitlines()}
+
+
 def test_a_signal_stops_the_command_its_children_and_the_cluster() -> None:
     script = '(trap "" TERM; echo $KUBECONFIG; exec sleep 600) & wait'
     command = [server.PROGRAM, "serve", "--api-only", "--", "sh", "-c", script]
