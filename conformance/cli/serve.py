@@ -23,6 +23,7 @@ from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.extras import how_to_get
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import exit_code
+from kubeproof.conformance.serve import NODES_MAX
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
@@ -31,8 +32,6 @@ if TYPE_CHECKING:
     from kubeproof.impl.apiserver.access import Authorization
     from kubeproof.impl.node.stand_in import Rule
 
-NODES_MAX = 250
-"""Each node has a number, which is a part of the addresses of its pods."""
 OPEN_MAX = 10_240
 """The limit of open files that macOS accepts where its hard limit is infinite."""
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"

@@ -10,9 +10,9 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.cli.serve import NODES_MAX
 from kubeproof.conformance.library.functions import check
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve import NODES_MAX
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
