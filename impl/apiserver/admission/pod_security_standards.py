@@ -105,7 +105,7 @@ def _app_armor(pod: _Pod) -> Iterator[Violation]:
         if name.startswith(APPARMOR) and value not in ("", "runtime/default") and not value.startswith("localhost/")
     )
     if values := sorted({*found.values}) + annotations:
-        who = " and ".join(filter(None, (found.who, annotations and _plural("annotation", annotations))))
+        who = " and ".join(filter(None, (found.who, _plural("annotation", annotations) if annotations else "")))
         yield Violation(
             _plural("forbidden AppArmor profile", values), f"{who} must not set AppArmor profile type to {_all(values)}"
         )
