@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache, partial
+from itertools import islice
 from typing import Any
 
 Step = Callable[[list[Any]], Iterable[Any]]
@@ -27,6 +28,8 @@ TOKEN = re.compile(
 SLICE = re.compile(r"(-?\d{1,18})?(?:(:)(-?\d{1,18})?(?::(-?\d{1,18})?)?)?")
 COMPARISON = re.compile(r"([^!<>=]++)([!<>=]+)(.+)")
 OPERATORS = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+FOUND_MAX = 100_000
+"""Each union and each .. can multiply the values."""
 
 
 class InvalidPath(ValueError):
@@ -85,12 +88,14 @@ def _in_brackets(text: str) -> tuple[Step, ...]:
 
 def _followed(steps: Iterable[Step], values: list[Any]) -> list[Any]:
     for step in steps:
-        values = [*step(values)]
+        values = [*islice(step(values), FOUND_MAX + 1)]
+        if len(values) > FOUND_MAX:
+            raise InvalidPath(f"leads to more than {FOUND_MAX} values")
     return values
 
 
 def _union(alternatives: list[tuple[Step, ...]], values: list[Any]) -> Iterable[Any]:
-    return [each for steps in alternatives for each in _followed(steps, values)]
+    return (each for steps in alternatives for each in _followed(steps, values))
 
 
 def _field(name: str, values: list[Any]) -> Iterable[Any]:

@@ -72,7 +72,7 @@ def _is_range(text: str) -> bool:
 
 def _without_zeros(address: str) -> str:
     """Kubernetes still accepts leading zeros in IPv4 addresses."""
-    return re.sub(r"(?<![^.:])0+(?=\d+(?:\.|/|$))", "", address) if "." in address else address
+    return re.sub(r"(?<![^.:])0+(?=\d{1,3}(?:\.|/|$))", "", address) if "." in address else address
 
 
 def _is_hostname(text: str) -> bool:
@@ -84,7 +84,7 @@ def _is_hostname(text: str) -> bool:
 
 def _is_uri(text: str) -> bool:
     """Whether Go takes a text for the target of a request: an absolute URI or path (net/url, ParseRequestURI)."""
-    found = re.fullmatch(r"(?:([A-Za-z][-+.A-Za-z0-9]*):(?://([^/?]*))?)?([^?]*).*", text)
+    found = re.fullmatch(r"(?:([A-Za-z][-+.A-Za-z0-9]*):(?://([^/?]*))?)?([^?]*).*", text, re.DOTALL)
     if found is None or re.search(r"[\x00-\x1f\x7f]", text):
         return False
     scheme, host, path = found.groups("")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
@@ -41,3 +42,8 @@ def test_cells(path: str, cell: Any) -> None:
 def test_columns_end_before_a_path_that_cannot_be_parsed(path: str) -> None:
     columns = [{"name": each, "type": "string", "jsonPath": each} for each in (".a", path, ".b")]
     assert [each.name for each in layout(columns)] == ["Name", ".a"]
+
+
+def test_a_path_cannot_multiply_values_without_end() -> None:
+    _, column = layout([{"name": "A", "type": "string", "jsonPath": ".a" + "[0,0]" * 50}])
+    assert column.cell({"a": json.loads("[" * 50 + "1" + "]" * 50)}, "") is None
