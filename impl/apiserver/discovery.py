@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver import openapi
 from kubeproof.impl.apiserver.errors import method_not_allowed
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.representation import accepted
+from kubeproof.impl.apiserver.routes import require_valid_timeout
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
 VERSION = {
@@ -101,6 +102,8 @@ class Discovery:
         takes_any_method = elements[:1] == ["apis"] and len(elements) <= 2  # the aggregator serves these, not the router
         if found and request.method != "GET" and not takes_any_method:
             raise method_not_allowed()
+        if found:
+            require_valid_timeout(request)
         return found
 
     def _document(self, elements: list[str], request: Request) -> Response | None:

@@ -13,6 +13,8 @@ from kubeproof.impl.apiserver.tables import INCLUDED, table
 from kubeproof.impl.apiserver.watch import Event
 
 MEDIA_TYPES = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")
+MEDIA_TYPE = ";"
+"""The key of the media type itself among its parameters, none of which can have this name."""
 META_VERSIONS = ("v1", "v1beta1")
 WHOLE, METADATA, TABLE = "", "PartialObjectMetadata", "Table"
 
@@ -26,6 +28,7 @@ class Representation(NamedTuple):
     include: str
     api_version: str
     """That of tables and of partial objects."""
+    wants_protobuf: bool
 
 
 @lru_cache(maxsize=100)
@@ -33,7 +36,7 @@ def accepted(accept: str) -> tuple[Mapping[str, str], ...]:
     """The parameters of each media type in an Accept header that the server can write, in order. Clients have few headers."""
     clauses = [[part.strip() for part in clause.split(";")] for clause in (accept.split(",") if accept.strip() else ("*/*",))]
     return tuple(
-        dict(parameter.partition("=")[::2] for parameter in parameters)
+        dict(parameter.partition("=")[::2] for parameter in parameters) | {MEDIA_TYPE: media_type}
         for media_type, *parameters in clauses
         if media_type in ("*/*", "application/*", *MEDIA_TYPES)
     )
@@ -49,7 +52,9 @@ def wanted(request: Request, kind: Kind, now: str, verb: str = "") -> Representa
             include = request.query.get("includeObject") or "Metadata"
             if form == TABLE and include not in INCLUDED:
                 raise bad_request(f"unrecognized includeObject value: {include!r}")
-            return Representation(form, kind, now, include, f"meta.k8s.io/{given.get('v', 'v1')}")
+            return Representation(
+                form, kind, now, include, f"meta.k8s.io/{given.get('v', 'v1')}", given[MEDIA_TYPE].endswith("protobuf")
+            )
     raise _not_acceptable()
 
 
@@ -65,7 +70,7 @@ def _not_acceptable() -> ApiError:
 
 def shown(value: Object, wanted: Representation, *, has_columns: bool = True) -> Object:
     """An object as the client wants to see it. A Status is always shown whole."""
-    if value.get("kind") == "Status":
+    if value.get("kind") == "Status" and value["apiVersion"] == "v1":
         return value
     if wanted.form == WHOLE:
         return wanted.kind.strategy.served(value)
@@ -82,7 +87,8 @@ def shown_list(kind: Kind, items: tuple[Object, ...], metadata: Object, wanted: 
     if wanted.form == TABLE:
         return table(kind, items, metadata, wanted.now, wanted.include, api_version=wanted.api_version)
     if wanted.form == METADATA:
-        partial = [shown(item, wanted) for item in items]
+        # In protobuf the items would lose their kind, and client-go's caches compare them with objects that have none.
+        partial = [{"metadata": item["metadata"]} if wanted.wants_protobuf else shown(item, wanted) for item in items]
         return {"kind": f"{METADATA}List", "apiVersion": wanted.api_version, "metadata": metadata, "items": partial or None}
     plain = [kind.strategy.served(item) for item in items]
     if kind.strategy.is_custom:

@@ -40,13 +40,18 @@ def verb_of(request: Request, target: Target) -> str:
     return verbs[method]
 
 
+def require_valid_timeout(request: Request) -> None:
+    """Raise ApiError if the parameter `timeout` is no duration."""
+    timeout = request.query.get("timeout")
+    if timeout and not DURATION.fullmatch(timeout) and not is_true(request.query, "watch"):
+        raise bad_request(f'invalid timeout specified in the request URL - time: invalid duration "{timeout}"')
+
+
 def require_route(request: Request, target: Target) -> None:
     """Raise ApiError if the request does not reach a handler."""
     if target.subresource in STREAMS:
         return
-    timeout = request.query.get("timeout")
-    if timeout and not DURATION.fullmatch(timeout) and not is_true(request.query, "watch"):
-        raise bad_request(f'invalid timeout specified in the request URL - time: invalid duration "{timeout}"')
+    require_valid_timeout(request)
     if target.kind.strategy.is_custom:
         return
     takes_patches = target.subresource == "scale" or target.subresource not in target.kind.strategy.actions

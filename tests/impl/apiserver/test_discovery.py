@@ -116,3 +116,7 @@ def test_openapi_v2_has_the_same_definitions_in_protobuf() -> None:
 
 def test_the_version_has_the_fields_that_generated_clients_require() -> None:
     assert Client().get("/version").keys() >= {"buildDate", "compiler", "gitCommit", "gitTreeState", "goVersion", "platform"}
+
+
+def test_documents_refuse_an_invalid_timeout() -> None:
+    assert [Client().send("GET", f"/version?timeout={each}")[0] for each in ("32s", "soon")] == [200, 400]

@@ -95,3 +95,9 @@ def test_a_page_of_a_version_that_is_still_to_come():
     token = ContinueToken("b", 10_000).encode()
     code, status = Client().send("GET", f"{MAPS}?continue={token}")
     assert (code, status["reason"]) == (504, "Timeout")
+
+
+@pytest.mark.parametrize(("media_type", "has_kind"), [("application/json", True), ("application/vnd.kubernetes.protobuf", False)])
+def test_partial_items_have_no_kind_for_clients_that_want_protobuf(media_type: str, has_kind: bool) -> None:
+    accept = {"Accept": f"{media_type};as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"}
+    assert {"kind" in each for each in Client().send("GET", "/api/v1/namespaces", None, accept)[1]["items"]} == {has_kind}
