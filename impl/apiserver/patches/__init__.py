@@ -37,6 +37,8 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
         value = applied(target, live, request.body, context, force=force)
         if not old and (uid := value["metadata"].get("uid")):
             raise conflict(target, f"uid mismatch: the provided object specified uid {uid}, and no existing object was found")
+        if strategy.is_custom and live and _without_owners(value) == _without_owners(live):
+            return load(value)  # an apply that changes nothing does not bring the defaults of its version
         return checked(patched_object(value, target.kind, context, lambda: go_json(value)))
 
     def checked(value: Object) -> Object:
@@ -49,6 +51,10 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
     if target.subresource:
         return 200, (yield from update(target, with_configuration, admission, context, verb="apply"))
     return (yield from update_or_create(target, with_configuration, admission, context, verb="apply"))
+
+
+def _without_owners(value: Object) -> Object:
+    return value | {"metadata": value["metadata"] | {"managedFields": None}}
 
 
 def _require_known(media_type: str, kind: Kind) -> None:

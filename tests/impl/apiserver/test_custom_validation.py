@@ -118,6 +118,14 @@ def test_the_storage_version_prunes_writes_and_defaults_reads() -> None:
     assert client.patch(f"{CLOCKS}/a", {"metadata": {"labels": {"a": "b"}}})["metadata"]["generation"] == 1
 
 
+def test_an_apply_without_changes_brings_no_defaults() -> None:
+    client = serving(version(fields(a=TEXT)), version(fields(a=TEXT | {"default": "x"}), "v2"))
+    client.create("a", CLOCKS, spec={})
+    path = f"{CLOCKS.replace('v1', 'v2')}/a?fieldManager=m"
+    _, answer = client.send("PATCH", path, CLOCK | {"apiVersion": "example.com/v2", "spec": {}}, APPLY)
+    assert (answer["spec"], answer["metadata"]["generation"]) == ({}, 1)
+
+
 def test_whole_numbers_lose_their_point() -> None:
     assert repr(serving(version({"type": "number"})).create("a", CLOCKS, spec=3.0)["spec"]) == "3"
 
