@@ -5,7 +5,7 @@ A server without them skips what needs them, and says so in a warning.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from typing import Protocol
 
 
@@ -29,7 +29,7 @@ class Pattern(Protocol):
         """Find the matches that do not overlap, from left to right."""
 
 
-class Libraries(Protocol):
+class Libraries(Hashable, Protocol):
     """Both methods are pure functions."""
 
     def pattern(self, text: str) -> Pattern:

@@ -8,7 +8,7 @@ from functools import lru_cache
 from math import ceil
 from typing import Any, NamedTuple
 
-TEXT = re.compile(r"(?!$)([-+]?)(\d*\.?\d*)(?:([numkMGTPE]?|[KMGTPE]i)|[eE]([-+]?\d+))", re.ASCII)
+TEXT = re.compile(r"(?!$)([-+]?)(\d*+\.?\d*+)(?:([numkMGTPE]?|[KMGTPE]i)|[eE]([-+]?\d+))", re.ASCII)
 DECIMAL = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
 BINARY = ("", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei")
 NANO, MILLI = 1, 10**6

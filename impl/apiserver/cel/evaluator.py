@@ -92,7 +92,7 @@ def _select(operand: Code, name: str) -> Code:
 
 
 def _boolean(value: Any) -> bool:
-    if type(value) is not bool:
+    if not isinstance(value, bool):
         raise EvaluationError(NO_OVERLOAD)
     return value
 
@@ -150,7 +150,7 @@ def _creation(node: Node, parts: list[Code]) -> Code:
         if node.kind == "list" and not node.optional:
             return values
         keys: Iterable[Any] = values[::2] if node.kind == "map" else node.names or range(len(values))
-        entries = {}
+        entries: dict[Any, Any] = {}
         for number, (key, value) in enumerate(zip(keys, values[1::2] if node.kind == "map" else values, strict=True)):
             if not isinstance(key, str | int | float):
                 raise EvaluationError(f"unsupported key type: {type_of(key)}")
@@ -209,7 +209,7 @@ def _call(node: Node, parts: list[Code]) -> Code:
     def call(state: Evaluation) -> Any:
         values = [part(state) for part in parts]
         classes = tuple(map(type, values))
-        overload = chosen.get(classes) or chosen.setdefault(classes, _fitting(node, values))
+        overload = chosen.get(classes) or chosen.setdefault(classes, fitting_overload(node, values))
         state.pay(overload.cost.actual(*values) if overload.cost else 1)
         if takes_pattern:
             try:
@@ -221,7 +221,7 @@ def _call(node: Node, parts: list[Code]) -> Code:
     return call
 
 
-def _fitting(node: Node, values: list[Any]) -> Overload:
+def fitting_overload(node: Node, values: list[Any]) -> Overload:
     """Choose by the values, whose types the checker may have known only as dyn."""
     names = [type_of(each).name for each in values]
     for overload in node.overloads:

@@ -54,20 +54,6 @@ def scan(size: int) -> int:
     return -(-size // 10)
 
 
-def nested(value: Any) -> int:
-    """Return a surcharge for comparing a value: a tenth of the values inside it.
-
-    The real server stops long comparisons by its clock. This one has none, so it counts them.
-    """
-    count, waiting = 0, [value]
-    while waiting and count < 10**7:
-        each = waiting.pop()
-        if isinstance(each, list | Mapping):
-            count += len(each)
-            waiting.extend(each if isinstance(each, list) else each.values())
-    return count // 10
-
-
 def by_size(cost: Callable[..., int], size: Callable[..., int] | None = None) -> Cost:
     """Declare a cost, and the size of the result, as functions of the sizes of the arguments."""
     return Cost(
@@ -81,6 +67,8 @@ SCANS = by_size(lambda text, *_: scan(text))
 """The cost of a function that reads its first argument."""
 COPIES = by_size(lambda text, *_: scan(text), lambda text, *_: text)
 """The same, if the result is no longer than that argument."""
+PARSES = Cost(lambda text, *_: 1 + size_of(text) // 100, lambda *_: 1)
+"""The cost of a function that reads a text, and costs 1 in Kubernetes. Here a long text costs more, so that loops end in time."""
 
 
 def succeeds(parse: Callable[..., Any], *arguments: Any) -> bool:

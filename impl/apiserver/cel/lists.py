@@ -7,10 +7,20 @@ from functools import cmp_to_key, partial
 from itertools import pairwise
 from typing import Any
 
-from kubeproof.impl.apiserver.cel.functions import UNBOUNDED, Bound, Cost, Overload, declare, nested, scan
+from kubeproof.impl.apiserver.cel.functions import UNBOUNDED, Bound, Cost, Overload, declare, scan
 from kubeproof.impl.apiserver.cel.standard import ORDERED, contains
 from kubeproof.impl.apiserver.cel.types import BYTES, STRING
-from kubeproof.impl.apiserver.cel.values import NO_OVERLOAD, Duration, EvaluationError, Uint, compare, equal, integer, unsigned
+from kubeproof.impl.apiserver.cel.values import (
+    NO_OVERLOAD,
+    Duration,
+    EvaluationError,
+    Uint,
+    compare,
+    equal,
+    integer,
+    nested,
+    unsigned,
+)
 
 ORDER = cmp_to_key(compare)
 ZEROS = {"int": 0, "uint": Uint(0), "double": 0.0, "duration": Duration(0)}
@@ -70,7 +80,6 @@ def _has_all(elements: list[Any], wanted: list[Any]) -> bool:
 
 
 def _traversal(elements: list[Any], *_: Any) -> int:
-    """Short texts are free in the real server. Here ten of them cost 1, so that a loop over them ends in time."""
     return sum(len(each) // 10 if isinstance(each, str | bytes) else 1 for each in elements) + nested(elements)
 
 

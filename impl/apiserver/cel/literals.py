@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubeproof.impl.apiserver.cel.evaluator import fitting_overload
 from kubeproof.impl.apiserver.cel.formatting import check_clauses
 from kubeproof.impl.apiserver.cel.standard import CONVERSIONS
 from kubeproof.impl.apiserver.cel.strings import WITH_PATTERN
@@ -40,6 +41,6 @@ def _try_call(node: Node, libraries: Libraries) -> None:
     if node.name in WITH_PATTERN and kinds[1] == "literal":
         libraries.pattern(node.parts[1].value)
     elif node.name in CONVERSIONS and kinds == ["literal"]:
-        node.overloads[0].code(node.parts[0].value)
+        fitting_overload(node, [node.parts[0].value]).code(node.parts[0].value)
     elif node.name == "format" and kinds == ["literal", "list"]:
         check_clauses(node.parts[0].value, [each.type for each in node.parts[1].parts], is_exact=True)

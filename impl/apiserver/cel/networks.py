@@ -11,7 +11,7 @@ from typing import ClassVar
 from urllib.parse import parse_qs, quote, unquote_to_bytes
 
 from kubeproof.impl.apiserver.cel import types
-from kubeproof.impl.apiserver.cel.functions import COPIES, SCANS, by_size, declare, scan, succeeds
+from kubeproof.impl.apiserver.cel.functions import COPIES, PARSES, SCANS, by_size, declare, scan, succeeds
 from kubeproof.impl.apiserver.cel.types import Type
 from kubeproof.impl.apiserver.cel.values import EvaluationError
 
@@ -133,7 +133,7 @@ def _of_text(has: Callable[..., bool], parse: Callable[[str], object], cidr: Cid
 
 FUNCTIONS = (
     declare("url(string) -> kubernetes.URL", _url, COPIES),
-    declare("isURL(string) -> bool", partial(succeeds, parse_request_uri), SCANS._replace(estimated=lambda _: 1)),
+    declare("isURL(string) -> bool", partial(succeeds, parse_request_uri), PARSES),
     declare("kubernetes.URL . getScheme() -> string", lambda url: url.scheme),
     declare("kubernetes.URL . getHost() -> string", lambda url: url.host),
     declare("kubernetes.URL . getHostname() -> string", lambda url: url.hostname),

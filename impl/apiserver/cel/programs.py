@@ -13,12 +13,10 @@ from kubeproof.impl.apiserver.cel.functions import Overload
 from kubeproof.impl.apiserver.cel.literals import check_literals
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node, read_tree
 from kubeproof.impl.apiserver.cel.types import Type
-from kubeproof.impl.apiserver.cel.values import EvaluationError
+from kubeproof.impl.apiserver.cel.values import CALL_LIMIT, EvaluationError
 from kubeproof.impl.apiserver.libraries import Libraries
 
 __all__ = ["Budget", "CompileError", "Program", "TooExpensive", "compile_"]
-
-CALL_LIMIT = 1_000_000
 
 
 class TooExpensive(EvaluationError):

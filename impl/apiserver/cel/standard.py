@@ -11,7 +11,7 @@ from functools import partial
 from itertools import permutations
 from typing import Any, NoReturn
 
-from kubeproof.impl.apiserver.cel.functions import Bound, Cost, Overload, by_size, declare, nested, scan, size_of
+from kubeproof.impl.apiserver.cel.functions import PARSES, Bound, Cost, Overload, by_size, declare, scan, size_of
 from kubeproof.impl.apiserver.cel.values import (
     ABSENT,
     NO_OVERLOAD,
@@ -22,6 +22,7 @@ from kubeproof.impl.apiserver.cel.values import (
     compare,
     equal,
     integer,
+    nested,
     type_of,
     unsigned,
 )
@@ -222,7 +223,7 @@ FUNCTIONS = (
     *[declare(f"{each}({each}) -> {each}", _same) for each in ORDERED],
     *[declare(f"int({each}) -> int", partial(_whole, is_signed=True)) for each in ("uint", "double", "string")],
     *[declare(f"uint({each}) -> uint", partial(_whole, is_signed=False)) for each in ("int", "double", "string")],
-    *[declare(f"double({each}) -> double", _double) for each in ("int", "uint", "string")],
+    *[declare(f"double({each}) -> double", _double, PARSES) for each in ("int", "uint", "string")],
     *[declare(f"string({each}) -> string", lambda value: str(value).lower()) for each in ("int", "uint", "bool")],
     declare("string(double) -> string", double_text),
     declare("string(bytes) -> string", _decoded, by_size(scan, _same)),

@@ -6,8 +6,8 @@ from string import ascii_lowercase, ascii_uppercase
 from typing import Any
 
 from kubeproof.impl.apiserver.cel.formatting import formatted, quote
-from kubeproof.impl.apiserver.cel.functions import COPIES, SCANS, Bound, Cost, by_size, declare, nested, scan, size_of
-from kubeproof.impl.apiserver.cel.values import NO_OVERLOAD, EvaluationError
+from kubeproof.impl.apiserver.cel.functions import COPIES, PARSES, SCANS, Bound, Cost, by_size, declare, scan, size_of
+from kubeproof.impl.apiserver.cel.values import NO_OVERLOAD, EvaluationError, nested
 from kubeproof.impl.apiserver.libraries import Pattern
 
 WITH_PATTERN = ("matches", "find", "findAll")
@@ -87,7 +87,7 @@ def _all_found(text: str, pattern: Pattern, most: int = -1) -> list[str]:
 
 
 def _matching(text: int, pattern: int, *_: int) -> int:
-    return scan(text + 1) * -(-pattern // 4)
+    return scan(text + 1) * -(-max(pattern, 1) // 4)
 
 
 def _twice(text: int, *_: int) -> int:
@@ -118,9 +118,7 @@ _REPLACES = by_size(_twice)._replace(size=_replaced_size)
 _SPLITS = by_size(_twice)._replace(size=_split_size)
 _JOINS = Cost(_joining, lambda *bounds: scan(_joined_size(*bounds)), _joined_size)
 _COMPARES_END = SCANS._replace(estimated=lambda _, part: scan(part.size))
-_FORMATS = SCANS._replace(
-    actual=lambda text, arguments: scan(len(text)) + nested(arguments) + sum(map(size_of, arguments)) // 100
-)
+_FORMATS = SCANS._replace(actual=lambda text, arguments: scan(len(text)) + nested(arguments))
 
 FUNCTIONS = (
     declare("string . contains(string) -> bool", str.__contains__, by_size(lambda text, part: scan(text) * scan(part))),
@@ -130,7 +128,7 @@ FUNCTIONS = (
     declare(
         "matches(string, string) -> bool",
         lambda text, pattern: bool(pattern.search(text)),
-        SCANS._replace(estimated=lambda *_: 1),
+        PARSES,
     ),
     declare("string . find(string) -> string", _found, _FINDS),
     declare("string . findAll(string) -> list<string>", _all_found, _FINDS),

@@ -9,7 +9,7 @@ from fractions import Fraction
 from functools import partial
 from zoneinfo import ZoneInfo
 
-from kubeproof.impl.apiserver.cel.functions import declare
+from kubeproof.impl.apiserver.cel.functions import PARSES, declare
 from kubeproof.impl.apiserver.cel.values import Duration, EvaluationError, Timestamp, integer
 
 SECOND = 10**9
@@ -100,8 +100,8 @@ _PARTS: dict[str, Callable[[datetime], int]] = {
 }
 
 FUNCTIONS = (
-    declare("duration(string) -> duration", parse_duration),
-    declare("timestamp(string) -> timestamp", parse_timestamp),
+    declare("duration(string) -> duration", parse_duration, PARSES),
+    declare("timestamp(string) -> timestamp", parse_timestamp, PARSES),
     declare("timestamp(int) -> timestamp", lambda seconds: _timestamp(seconds * SECOND)),
     declare("int(duration) -> int", lambda value: value.nanos),
     declare("int(timestamp) -> int", lambda value: value.nanos // SECOND),

@@ -16,6 +16,8 @@ class EvaluationError(Exception):
 
 
 NO_OVERLOAD = "no such overload"
+CALL_LIMIT = 1_000_000
+"""The greatest cost of one expression."""
 
 
 class Uint(int):
@@ -166,12 +168,35 @@ def unsigned(number: int) -> Uint:
     return Uint(number)
 
 
+def nested(value: Any) -> int:
+    """Return a surcharge for going through a list or map: 1 for ten values inside it, or for a hundred characters.
+
+    The real server stops long evaluations by its clock. This one has none, so it counts their work.
+    """
+    count, waiting = 0, [value]
+    while waiting and count <= 10 * CALL_LIMIT:
+        each = waiting.pop()
+        if isinstance(each, Optional):
+            waiting.append(each.value)
+        elif isinstance(each, list | Mapping):
+            inner = each if isinstance(each, list) else [*each.values()]
+            count += len(inner) + sum(len(text) // 10 for text in inner if isinstance(text, str | bytes))
+            waiting.extend(inner)
+    return count // 10
+
+
 def to_json(value: Any) -> Any:
     """Make a JSON value of a result. Raises EvaluationError if there is none."""
+    if nested(value) >= CALL_LIMIT:
+        raise EvaluationError("the result is too large")
+    return _json(value)
+
+
+def _json(value: Any) -> Any:
     if isinstance(value, list):
-        return [to_json(each) for each in value]
+        return [_json(each) for each in value]
     if isinstance(value, Mapping) and all(isinstance(key, str) for key in value):
-        return {key: to_json(each) for key, each in value.items()}
+        return {key: _json(each) for key, each in value.items()}
     if isinstance(value, bytes | Uint):
         return b64encode(value).decode() if isinstance(value, bytes) else int(value)
     if type(value) not in _PLAIN or (isinstance(value, float) and value - value != 0):

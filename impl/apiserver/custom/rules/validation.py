@@ -50,7 +50,7 @@ class Rules:
 
     def __init__(self, schema: Schema, libraries: Libraries, *, is_resource: bool = False) -> None:
         self._schema = as_resource(schema) if is_resource else schema
-        self._own = rules_of(self._schema, libraries)
+        self._own = [each for each in rules_of(self._schema, libraries) if each.entry["rule"].strip()]
         self._fields = {name: Rules(each, libraries) for name, each in schema.get("properties", {}).items() if has_rules(each)}
         entries = entries_of(schema)
         self._entries = Rules(entries, libraries) if entries and has_rules(entries) else None
