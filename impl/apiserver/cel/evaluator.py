@@ -109,7 +109,7 @@ def _logical(left: Code, right: Code, decisive: bool) -> Code:
         else:
             return _boolean(right(state))
         with suppress(EvaluationError):
-            if right(state) is decisive:
+            if _boolean(right(state)) is decisive:
                 return decisive
         raise first
 

@@ -87,7 +87,7 @@ def _all_found(text: str, pattern: Pattern, most: int = -1) -> list[str]:
 
 
 def _matching(text: int, pattern: int, *_: int) -> int:
-    return scan(text + 1) * -(-max(pattern, 1) // 4)
+    return scan(text + 1) * -(-pattern // 4)
 
 
 def _twice(text: int, *_: int) -> int:
@@ -113,7 +113,8 @@ def _joining(texts: list[Any], separator: str = "") -> int:
     return _twice(sum(map(size_of, texts)) + len(separator) * max(len(texts) - 1, 0)) + len(texts) // 10
 
 
-_FINDS = by_size(_matching, lambda text, *_: text)
+_MATCHES = by_size(_matching)._replace(actual=lambda text, pattern, *_: _matching(len(text), len(pattern) or 1))
+_FINDS = _MATCHES._replace(size=lambda text, *_: text.size)
 _REPLACES = by_size(_twice)._replace(size=_replaced_size)
 _SPLITS = by_size(_twice)._replace(size=_split_size)
 _JOINS = Cost(_joining, lambda *bounds: scan(_joined_size(*bounds)), _joined_size)
@@ -124,7 +125,7 @@ FUNCTIONS = (
     declare("string . contains(string) -> bool", str.__contains__, by_size(lambda text, part: scan(text) * scan(part))),
     declare("string . startsWith(string) -> bool", str.startswith, _COMPARES_END),
     declare("string . endsWith(string) -> bool", str.endswith, _COMPARES_END),
-    declare("string . matches(string) -> bool", lambda text, pattern: bool(pattern.search(text)), by_size(_matching)),
+    declare("string . matches(string) -> bool", lambda text, pattern: bool(pattern.search(text)), _MATCHES),
     declare(
         "matches(string, string) -> bool",
         lambda text, pattern: bool(pattern.search(text)),

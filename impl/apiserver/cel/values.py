@@ -173,16 +173,20 @@ def nested(value: Any) -> int:
 
     The real server stops long evaluations by its clock. This one has none, so it counts their work.
     """
-    count, waiting = 0, [value]
-    while waiting and count <= 10 * CALL_LIMIT:
-        each = waiting.pop()
-        if isinstance(each, Optional):
-            waiting.append(each.value)
-        elif isinstance(each, list | Mapping):
-            inner = each if isinstance(each, list) else [*each.values()]
-            count += len(inner) + sum(len(text) // 10 for text in inner if isinstance(text, str | bytes))
-            waiting.extend(inner)
-    return count // 10
+    return 0 if type(value) in _PLAIN else _count(value, {}) // 10
+
+
+def _count(value: Any, counted: dict[int, int]) -> int:
+    """A list may hold the same list many times. It counts each time, but is gone through once."""
+    if type(value) in _PLAIN:
+        return len(value) // 10 if isinstance(value, str | bytes) else 0
+    if isinstance(value, Optional):
+        return _count(value.value, counted)
+    if isinstance(value, list | Mapping) and id(value) not in counted:
+        counted[id(value)] = len(value) + sum(
+            _count(each, counted) for each in (value if isinstance(value, list) else value.values())
+        )
+    return counted.get(id(value), 0)
 
 
 def to_json(value: Any) -> Any:
