@@ -15,7 +15,7 @@ from kubeproof.impl.apiserver.webhook_calls import REVIEW_VERSIONS
 
 FORM = "; desired format: https://host[/path]"
 MALFORMED = re.compile(
-    r"[\x00-\x1f\x7f]|^:|^[^?]*%(?![0-9A-Fa-f]{2})|^[^/?#]*//[^/?#]*[ \\^`{|}]"
+    r"[\x00-\x1f\x7f]|^(?![A-Za-z][-+.A-Za-z0-9]*:)[^/?#]*:|^[^?]*%(?![0-9A-Fa-f]{2})|^[^/?#]*//[^/?#]*[ \\^`{|}]"
     r"|^[^/?#]*//[^/?#\[]*:[0-9]*[^0-9/?#@:][^/?#@:]*(?:[/?#]|$)"
 )
 """What Go's url.Parse rejects: control characters, a missing scheme, broken escapes, odd hosts, and ports that are no numbers."""

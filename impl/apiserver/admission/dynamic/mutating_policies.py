@@ -105,7 +105,9 @@ def _require_names(value: Any, path: str) -> None:
 
 
 def _atomic(value: Any, shape: Shape, path: str) -> Iterator[str]:
-    """The paths of lists and objects that a configuration would replace as a whole."""
+    """The paths of lists and objects that a configuration would replace as a whole. Raises Failure for a null."""
+    if value is None:
+        raise Failure(f"error applying patch: failed to convert patch object to typed object: {path}: expected a value, got null")
     if isinstance(value, dict | list) and shape.container is not type(value):
         yield path
     elif isinstance(value, dict):

@@ -122,7 +122,7 @@ class Review:
         if self.body_kind(kind) is not kind:
             return encode(value)
         if not kind.strategy.is_custom:
-            return kind.strategy.served(encode(value))
+            return encode(kind.strategy.served(encode(value)))
         return (
             yield from self._custom_in(kind, encode(value) if value is self.write.value else self.kind.strategy.served(value))
         )
@@ -141,6 +141,8 @@ class Review:
         assert value is not None
         if after == before or self.operation == "CONNECT":
             return
+        if isinstance(after, dict) and not body.strategy.is_custom:
+            after = {"apiVersion": body.api_version, "kind": body.name} | after
         if not isinstance(after, dict) or (after.get("apiVersion"), after.get("kind")) != (body.api_version, before["kind"]):
             raise internal_error(f"the mutated object is no {body.name} of {body.api_version}")
         if body.strategy.is_custom:
@@ -166,6 +168,7 @@ class Review:
             new["namespace"] = namespace
         if not are_readable(new.get("managedFields") or []):
             new["managedFields"] = old.get("managedFields") or []
+            self.context.warnings.append(".metadata.managedFields was in an invalid state after admission, and is restored")
 
 
 def _with_replicas(workload: Object, path: str, replicas: int) -> Object:

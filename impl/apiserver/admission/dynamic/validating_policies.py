@@ -88,6 +88,7 @@ def _of_annotations(invoked: Invocation, values: Object) -> Iterator[Objection]:
     """This server writes no audit log, but an annotation that cannot be evaluated denies the request."""
     spec = invoked.policy["spec"]
     if spec.get("auditAnnotations") and not invoked.ignores_failures:
+        values = {name: each for name, each in values.items() if not name.startswith("authorizer")}  # Kubernetes only declares it
         evaluation = Evaluation(invoked.scope, values, spec.get("variables") or ())
         for annotation in spec["auditAnnotations"]:
             try:
