@@ -6,7 +6,9 @@ import asyncio
 from collections.abc import Callable, Iterator
 
 from kubeproof.conformance.serve.handler import Handler
+from kubeproof.conformance.serve.notes import note
 from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.apiserver.webhook_calls import SKIPPED
 from kubeproof.impl.client.process import Handle, Requests, Running, Start
 
 
@@ -17,6 +19,7 @@ class Pausing:
         self._process: Running = start(handle, notify)
         self._handler, self._notify = handler, notify
         self._paused: tuple[Requests, asyncio.Future[Response]] | None = None
+        self._noted: set[str] = set()
         self.user_agent = self._process.user_agent
 
     def update(self, now: float) -> bool:
@@ -33,6 +36,8 @@ class Pausing:
             return
         paused, self._paused = self._paused, None
         work, response = (paused[0], paused[1].result()) if paused else (self.work(now), None)
+        if response and response.warnings:
+            self._note_skipped(response)
         while True:
             try:
                 request = next(work) if response is None else work.send(response)
@@ -45,6 +50,13 @@ class Pausing:
                 return
             response = found
             yield
+
+    def _note_skipped(self, response: Response) -> None:
+        """Nobody else reads the warnings that a component gets."""
+        for warning in response.warnings:
+            if warning.startswith(SKIPPED) and warning not in self._noted:
+                self._noted.add(warning)
+                note(f"warning for {self.user_agent}: {warning}")
 
     def next_time(self) -> float | None:
         """When there is something to do although nothing changes, or None."""

@@ -85,7 +85,9 @@ class WebhookClient:
 
     async def _result(self, call: Call) -> Result:
         if call.service and call.service not in self._destinations.services:
-            return unreachable(call) if call.is_service_missing else self._skipped(call)
+            advice = f"run the webhook yourself, with --service {call.service}=URL"
+            skipped = Result("skipped", f"no container runs behind Service {call.service}; {advice}")
+            return unreachable(call) if call.is_service_missing else skipped
         try:
             async with asyncio.timeout(call.timeout_s):
                 return await self._posted(call)
@@ -98,16 +100,6 @@ class WebhookClient:
         except (_Failed, OSError, ValueError) as error:
             return Result("failed", str(error) or "connection closed")
 
-    def _skipped(self, call: Call) -> Result:
-        reason = f"no container runs behind Service {call.service}; run the webhook yourself, with --service {call.service}=URL"
-        self._note_once(f'webhook "{call.webhook}" is skipped: {reason}')
-        return Result("skipped", reason)
-
-    def _note_once(self, text: str) -> None:
-        if text not in self._noted:
-            self._noted.add(text)
-            note(text)
-
     async def _posted(self, call: Call) -> Result:
         first = url = urlsplit(call.url)
         names = [first.hostname or ""]
@@ -117,6 +109,8 @@ class WebhookClient:
             names.append(given.hostname or "")
         body = json.dumps(call.review, separators=(",", ":")).encode()
         for _ in range(REDIRECTS_MAX):
+            if not url.hostname or url.scheme not in ("https", first.scheme if call.service else "https"):
+                raise _Failed(f"expected an https URL, got {url.geturl()[:SHOWN_MAX]!r}")
             is_first = url.netloc == first.netloc
             streams = await self._connected(url, names if is_first else [url.hostname or ""], call, is_first)
             response = await _exchanged(streams, url, body)
@@ -124,8 +118,6 @@ class WebhookClient:
             if code not in (301, 302, 303, 307, 308) or not response.location:
                 return Result("responded", _text(response.body), code)
             url, body = urlsplit(urljoin(url.geturl(), response.location)), body if code >= 307 else b""
-            if url.scheme not in ("https", first.scheme) or not url.hostname:
-                raise _Failed(f"redirect to {response.location[:SHOWN_MAX]!r}: expected an https URL")
         raise _Failed(f"stopped after {REDIRECTS_MAX} redirects")
 
     async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
@@ -135,7 +127,9 @@ class WebhookClient:
         allowed = [each for each in found if self._destinations.allows(each)]
         if not allowed:
             reason = f"{host} ({', '.join(found)}) is not on this machine; allow its network with --webhook-network"
-            self._note_once(f'webhook "{call.webhook}" is not called: {reason}')
+            if call.webhook not in self._noted:  # with the failurePolicy Ignore no client is told
+                self._noted.add(call.webhook)
+                note(f'webhook "{call.webhook}" is not called: {reason}')
             raise _Failed(reason)
         errors: list[OSError] = []
         for address in allowed:

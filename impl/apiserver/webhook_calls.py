@@ -6,6 +6,7 @@ that somebody makes them.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Generator, Sequence
 from enum import StrEnum
 from typing import Any, Literal, NamedTuple, TypeVar, cast
@@ -13,7 +14,7 @@ from typing import Any, Literal, NamedTuple, TypeVar, cast
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.names import LABEL
-from kubeproof.impl.apiserver.schema import parse, plain
+from kubeproof.impl.apiserver.schema import parse
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.store import StoreError
@@ -22,6 +23,7 @@ Value = TypeVar("Value")
 Outcome = Literal["responded", "failed", "skipped", "late"]
 """A call is late if the request for which it is made has no time left."""
 REVIEW_VERSIONS = ("v1", "v1beta1")
+SKIPPED = "kubeproof has skipped the webhook"
 SUCCESS = range(200, 207)
 SHOWN_MAX = 2048
 """Characters of a response that an error quotes."""
@@ -99,7 +101,7 @@ def unreachable(call: Call) -> Result:
 def review_of(call: Call, result: Result, warnings: list[str]) -> Object | None:
     """The review with which a webhook has responded; None and a warning if it was skipped. Raises CallFailed or ApiError."""
     if result.outcome == "skipped":
-        if (warning := f'kubeproof has skipped the webhook "{call.webhook}": {result.text}') not in warnings:
+        if (warning := f'{SKIPPED} "{call.webhook}": {result.text}') not in warnings:
             warnings.append(warning)
         return None
     if result.outcome == "late":
@@ -109,7 +111,7 @@ def review_of(call: Call, result: Result, warnings: list[str]) -> Object | None:
     if result.code not in SUCCESS:
         raise CallFailed(f"the server responded with the status code {result.code}: {result.text[:SHOWN_MAX].strip()}")
     try:
-        review = plain(parse(result.text.encode()))
+        review = json.loads(json.dumps(parse(result.text.encode()), allow_nan=False))  # with ordinary numbers and objects
     except ValueError as error:
         raise CallFailed(f"couldn't get version/kind; json parse error: {error}") from None
     if not isinstance(review, dict):

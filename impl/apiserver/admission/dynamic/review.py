@@ -7,18 +7,23 @@ from dataclasses import replace
 from typing import Any
 
 from kubeproof.impl.apiserver import metadata
+from kubeproof.impl.apiserver.actions.eviction import EVICTION
 from kubeproof.impl.apiserver.actions.scale import SCALE, scale_of
+from kubeproof.impl.apiserver.actions.token_request import TOKEN_REQUEST
 from kubeproof.impl.apiserver.admission.lookup import looked_up
 from kubeproof.impl.apiserver.bodies import decoded
 from kubeproof.impl.apiserver.context import Context, Write
 from kubeproof.impl.apiserver.custom.conversion import converted
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, internal_error
 from kubeproof.impl.apiserver.managed_fields.managers import are_readable
+from kubeproof.impl.apiserver.registry.pod_binding import BINDING
 from kubeproof.impl.apiserver.schema import NotDecodable, encode, load
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
 CONNECTIONS = ("attach", "exec", "portforward", "proxy")
+BODIES = {"binding": BINDING, "eviction": EVICTION, "scale": SCALE, "token": TOKEN_REQUEST}
+"""The subresources that have kinds of their own."""
 Kinds = Callable[[], Sequence[Kind]]
 """Returns the kinds that are served now."""
 
@@ -73,12 +78,9 @@ class Review:
 
     def body_kind(self, kind: Kind) -> Kind:
         """The kind of the reviewed objects: some subresources have their own."""
-        if self.subresource == "scale":
-            return SCALE
-        if self.subresource and self.write.old is None and self.write.value is not None:
-            group, _, version = self.write.value["apiVersion"].rpartition("/")
-            return Kind(group, version, self.write.value["kind"], "")
-        return kind
+        if self.operation == "CONNECT" and self.write.value is not None:
+            return Kind("", "v1", self.write.value["kind"], "")
+        return BODIES.get(self.subresource, kind)
 
     def request(self, kind: Kind) -> Object:
         """The AdmissionRequest without its uid and its objects."""
