@@ -28,6 +28,8 @@ NEW_EVENT = {
 ROLE = {"roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "a"}}
 TARGET = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
 DEVICES = {"driver": "a", "allNodes": True, "pool": {"name": "a", "resourceSliceCount": 1}}
+MATCH = {"resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]}
+MUTATION = {"patchType": "JSONPatch", "jsonPatch": {"expression": "[JSONPatch{}]"}}
 NAMES = {"APIService": "v1.example.com", "IPAddress": "10.0.0.1"}
 LEAST = {
     "APIService": {"spec": {"group": "example.com", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1}},
@@ -45,6 +47,8 @@ LEAST = {
     "Ingress": {"spec": BACKEND},
     "IngressClass": {"spec": {"controller": "example.com/x"}},
     "Job": {"spec": JOB},
+    "MutatingAdmissionPolicy": {"spec": {"matchConstraints": MATCH, "mutations": [MUTATION], "reinvocationPolicy": "Never"}},
+    "MutatingAdmissionPolicyBinding": {"spec": {"policyName": "a"}},
     "PersistentVolume": {"spec": {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/a"}}},
     "PersistentVolumeClaim": {"spec": CLAIM},
     "Pod": {"spec": POD},
@@ -59,6 +63,8 @@ LEAST = {
     "ServiceCIDR": {"spec": {"cidrs": ["10.1.0.0/24"]}},
     "StatefulSet": WORKLOAD,
     "StorageClass": {"provisioner": "example.com/disk"},
+    "ValidatingAdmissionPolicy": {"spec": {"matchConstraints": MATCH, "validations": [{"expression": "true"}]}},
+    "ValidatingAdmissionPolicyBinding": {"spec": {"policyName": "a", "validationActions": ["Deny"]}},
     "VolumeAttachment": {"spec": {"attacher": "a", "nodeName": "a", "source": {"persistentVolumeName": "a"}}},
     "VolumeAttributesClass": {"driverName": "a", "parameters": {"a": "b"}},
 }
