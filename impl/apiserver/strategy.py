@@ -8,15 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from kubeproof.impl.apiserver.errors import Cause
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import SUBDOMAIN, NameFormat
 from kubeproof.impl.apiserver.schema import load
-
-if TYPE_CHECKING:
-    from kubeproof.impl.apiserver.custom.versions import Versions
 
 Object = dict[str, Any]
 METADATA = ("annotations", "finalizers", "labels", "ownerReferences")
@@ -63,8 +60,8 @@ class Strategy:
     """The selectableFields that the definition gives to the kind."""
     schema: Object | None = None
     """The OpenAPI schema that a CustomResourceDefinition gives to its kind."""
-    converted_versions: Versions | None = None
-    """The versions of a custom kind, if a webhook converts between them."""
+    converted_versions: Any = None
+    """The Versions of a custom kind (custom/versions.py), if a webhook converts between them."""
     returns_deleted: ClassVar[bool] = False
     """Whether a deletion answers with the object, and not with a Status."""
     empty: ClassVar[Mapping[str, Any]] = MappingProxyType({})
