@@ -33,6 +33,8 @@ NUMBER = re.compile(r"\+?[0-9]{1,18}")
 HOUR = 3600
 HORIZON_S = 5 * 366 * 24 * HOUR
 """A schedule without a time for so long has none, such as that of February 30."""
+END_OF_TIME = 253_402_000_000
+"""Some days before the year 10000, which Python does not have."""
 EVENING = 21
 """A leap to this hour stays within its day, even if the clocks are put forward."""
 
@@ -69,8 +71,8 @@ class Calendar(NamedTuple):
 
     def after(self, time: float, zone: tzinfo) -> int | None:
         """The first time after another one, or None."""
-        at = (int(time) // 60 + 1) * 60
-        while at < time + HORIZON_S:
+        at = (max(0, int(time)) // 60 + 1) * 60
+        while at < min(time + HORIZON_S, END_OF_TIME):
             local = datetime.fromtimestamp(at, zone)
             if not self._has_day(local):
                 at += max(1, EVENING - local.hour) * HOUR - local.minute * 60
@@ -84,8 +86,8 @@ class Calendar(NamedTuple):
 
     def latest(self, since: float, now: float, zone: tzinfo) -> int | None:
         """The last time after `since` that has come by now, or None. It is found by bisection, as years may have been missed."""
-        found, end = None, now
-        since, probe = max(since, now - HORIZON_S), max(since, now - HORIZON_S)
+        since = max(since, now - HORIZON_S)
+        found, probe, end = None, since, now
         while since < end:
             time = self.after(probe, zone)
             if time is not None and time <= now:

@@ -41,9 +41,9 @@ def noted(past: Timed, number: int, now: float) -> Timed:
 def limited(spec: Object, history: History, current: int, proposed: int, now: float) -> tuple[int, list[Condition]]:
     """The number of replicas to have now, and the conditions that say why it is not the proposed one."""
     behavior = spec.get("behavior")
-    highest = max(proposed, proposed, *_within(history.proposals, _window(behavior, "scaleDown", DOWN_WINDOW_S), now))
+    highest = max([proposed, *_within(history.proposals, _window(behavior, "scaleDown", DOWN_WINDOW_S), now)])
     if behavior:
-        lowest = min(proposed, proposed, *_within(history.proposals, _window(behavior, "scaleUp", 0), now))
+        lowest = min([proposed, *_within(history.proposals, _window(behavior, "scaleUp", 0), now)])
         stable = min(max(current, lowest), highest)
         least, most = (_reach(behavior[name], sign, history, current, now) for name, sign in (("scaleDown", -1), ("scaleUp", 1)))
     else:

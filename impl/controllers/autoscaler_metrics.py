@@ -40,7 +40,7 @@ class Workload(NamedTuple):
     def tolerates(self, ratio: float) -> bool:
         """Whether the ratio of usage and target is near enough to 1."""
         behavior = self.autoscaler["spec"].get("behavior") or {}
-        down, up = (parse(behavior.get(each, {}).get("tolerance", TOLERANCE)).nanos / 1e9 for each in ("scaleDown", "scaleUp"))
+        down, up = (_milli(behavior.get(each, {}).get("tolerance", TOLERANCE)) / 1000 for each in ("scaleDown", "scaleUp"))
         return 1 - down <= ratio <= 1 + up
 
 

@@ -86,11 +86,10 @@ def _observe(cron_job: Object, jobs: list[Object]) -> Changing:
         elif job or (yield from sent_unless_gone(get(JOBS.path(*_key(cron_job, each))))):  # the view may be late
             active.append(each)
         else:
-            yield Report(cron_job, "MissingJob", f"Active job went missing: {each.get('name')}")
+            yield Report(cron_job, "MissingJob", f"Active job went missing: {each['name']}")
     successes = [each["status"].get("completionTime", "") for each in jobs if has_condition(each, "Complete")]
-    return _with_status(
-        cron_job, active=active, lastSuccessfulTime=max(cron_job["status"].get("lastSuccessfulTime", ""), "", *successes)
-    )
+    latest = max([cron_job["status"].get("lastSuccessfulTime", ""), *successes])
+    return _with_status(cron_job, active=active, lastSuccessfulTime=latest)
 
 
 def _beyond_history(cron_job: Object, jobs: list[Object]) -> Iterator[Object]:
@@ -124,7 +123,7 @@ def _start_due(
         advice = "Set or decrease .spec.startingDeadlineSeconds or check clock skew"
         yield Report(cron_job, "TooManyMissedTimes", f"too many missed start times. {advice}", WARNING)
     new = _new_job(cron_job, due, zone)
-    if any(each.get("name") == new["metadata"]["name"] for each in _active(cron_job)):
+    if any(each["name"] == new["metadata"]["name"] for each in _active(cron_job)):
         return cron_job
     if spec["concurrencyPolicy"] == "Forbid" and _active(cron_job):
         message = "Not starting job because prior execution is running and concurrency policy is Forbid"
@@ -170,11 +169,12 @@ def _new_job(cron_job: Object, due: int, zone: tzinfo) -> Object:
 
 
 def _active(cron_job: Object) -> list[Object]:
-    return cron_job["status"].get("active") or []
+    """Users may write the status, too. A reference without a name would be the address of all Jobs."""
+    return [each for each in cron_job["status"].get("active") or () if each.get("name")]
 
 
 def _key(cron_job: Object, reference: Object) -> Key:
-    return Key(cron_job["metadata"]["namespace"], reference.get("name", ""))
+    return Key(cron_job["metadata"]["namespace"], reference["name"])
 
 
 def _with_status(cron_job: Object, **fields: object) -> Object:

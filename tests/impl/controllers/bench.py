@@ -19,7 +19,6 @@ PATHS = {
     "ReplicationController": "/api/v1/namespaces/default/replicationcontrollers",
     "HorizontalPodAutoscaler": "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers",
     "Event": "/api/v1/namespaces/default/events",
-    "ResourceQuota": "/api/v1/namespaces/default/resourcequotas",
     "Node": "/api/v1/nodes",
     "Deployment": "/apis/apps/v1/namespaces/default/deployments",
     "ReplicaSet": "/apis/apps/v1/namespaces/default/replicasets",

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.client.requests import DEFINITIONS
 from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.autoscaler_metrics import USAGE
 from kubeproof.impl.controllers.bugs import NO_BUGS
@@ -114,3 +115,17 @@ def test_what_is_wrong_is_reported(usage: str, spec: Any, event: str) -> None:
     assert sizes(bench, 2) == [2, 2]
     (seen,) = bench.events(HPA)
     assert event in seen
+
+
+def test_a_custom_kind_is_scaled() -> None:
+    bench, paths = Bench(autoscaler(DEFAULT)), {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": schema, "subresources": {"scale": paths}}
+    spec = {"group": "example.com", "scope": "Namespaced", "names": {"plural": "pools", "kind": "Pool"}, "versions": [version]}
+    bench.send("POST", DEFINITIONS.path(""), {"metadata": {"name": "pools.example.com"}, "spec": spec})
+    pools, kind = "/apis/example.com/v1/namespaces/default/pools", {"apiVersion": "example.com/v1", "kind": "Pool"}
+    bench.send("POST", pools, kind | {"metadata": {"name": "web"}, "spec": {"size": 9}})
+    bench.create(HPA, "web", spec={"scaleTargetRef": kind | {"name": "web"}, "maxReplicas": 3})
+    bench.settle(15)
+    assert bench.send("GET", f"{pools}/web")["spec"] == {"size": 3}
+    assert conditions(bench.get(HPA, "web"))["ScalingActive"] == "False InvalidSelector"

@@ -76,3 +76,19 @@ def test_time_zones() -> None:
     without.settle(6 * MINUTE)
     assert (times(bench), times(without)) == (["13:35:00+05:30"], [])
     assert without.events("CronJob")[0].startswith("UnknownTimeZone")
+
+
+@pytest.mark.parametrize(
+    ("status", "left"),
+    [
+        ({"lastScheduleTime": "9999-12-31T23:59:59Z"}, ["other"]),
+        ({"lastScheduleTime": "0001-01-02T00:00:00Z"}, ["other", "tick-30000001"]),
+        ({"active": [{"kind": "Job"}]}, ["other", "tick-30000001"]),
+    ],
+)
+def test_a_strange_status_does_no_harm(status: Any, left: list[str]) -> None:
+    bench = ticking(concurrencyPolicy="Replace", timeZone="America/Lima")
+    bench.create("Job", "other", spec={"template": template(restartPolicy="Never")})
+    bench.patch("CronJob", "tick", {"status": status}, "/status")
+    bench.settle(MINUTE)
+    assert names(bench.all("Job")) == left

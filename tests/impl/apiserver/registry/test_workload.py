@@ -187,3 +187,9 @@ def test_templates_alone_have_a_generation():
     assert client.create("a", path, template=TEMPLATE)["metadata"]["generation"] == 1
     assert client.patch(f"{path}/a", {"metadata": {"labels": {"a": "b"}}})["metadata"]["generation"] == 1
     assert client.patch(f"{path}/a", {"template": {"spec": {"nodeName": "n"}}})["metadata"]["generation"] == 2
+
+
+def test_limits_beside_on_delete_are_zero():
+    spec = WEB | {"updateStrategy": {"type": "OnDelete", "rollingUpdate": {}}}
+    created = Client().create("web", "/apis/apps/v1/namespaces/default/daemonsets", spec=spec)
+    assert created["spec"]["updateStrategy"]["rollingUpdate"] == {"maxUnavailable": 0, "maxSurge": 0}
