@@ -48,7 +48,12 @@ class DefinitionLifecycle(Admission):
 
 
 def _definitions() -> Operation[tuple[Object, ...]]:
-    return (yield from storage.list_(FOLDER, ListOptions(recursive=True))).items
+    """All definitions, without their versions: the schemas of an operator take many megabytes."""
+
+    def part(definition: Object) -> Object:
+        return definition | {"spec": {"group": definition["spec"]["group"]}}
+
+    return (yield from storage.list_(FOLDER, ListOptions(recursive=True), part=part)).items
 
 
 def _go_on(name: str, context: Context) -> Operation[None]:

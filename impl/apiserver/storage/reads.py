@@ -81,8 +81,10 @@ def get(
     raise NotFound(revision)
 
 
-def list_(key: str, options: ListOptions = ALL, fields: Fields = fields_of) -> Operation[ObjectList]:
-    """List objects."""
+def list_(
+    key: str, options: ListOptions = ALL, fields: Fields = fields_of, part: Callable[[Object], Object] | None = None
+) -> Operation[ObjectList]:
+    """List objects. With `part`, only that much of each is kept while the next ones are decoded."""
     prefix = prepared(key, recursive=options.recursive)
     at, start = _position(prefix, options)
     least = 0 if at else wanted_version(options)
@@ -106,7 +108,7 @@ def list_(key: str, options: ListOptions = ALL, fields: Fields = fields_of) -> O
             last = each.key + b"\0"
             value = decoded(each.value, each.mod_revision)
             if options.selects(value, fields):
-                found.append(value)
+                found.append(part(value) if part else value)
         if not more or (limit and len(found) == limit):
             break
         size = min(2 * size, PAGE_MAX)
