@@ -75,7 +75,7 @@ class DefinitionStrategy(Strategy):
         if subresource == "status":
             yield from _stored_versions(value)
             return
-        if value["metadata"]["name"] != f"{spec['names']['plural']}.{spec['group']}":
+        if value["metadata"].get("name") not in (None, f"{spec['names']['plural']}.{spec['group']}"):
             yield invalid_value("metadata.name", value["metadata"]["name"], 'must be spec.names.plural+"."+spec.group')
         yield from _validated_spec(spec)
         yield from _validated_versions(spec["versions"], libraries, warnings)

@@ -145,6 +145,10 @@ def test_selectable_fields_are_scalars_of_the_schema(path: str) -> None:
     assert refusals(Client().send("POST", DEFINITIONS, given)) == "spec.selectableFields[0].jsonPath Invalid"
 
 
+def test_a_definition_needs_a_name() -> None:
+    assert refusals(Client().send("POST", DEFINITIONS, definition(version(TEXT)) | {"metadata": {}})) == "metadata.name Required"
+
+
 def test_finalizers_need_no_domain() -> None:
     client = serving(version(TEXT))
     client.create("a", CLOCKS, metadata={"finalizers": ["deletion.finalizers.example.com"]})
