@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
+
 from kubeproof.impl.apiserver.bodies import content_type, named, parsed, patched_object, unsupported_media_type
 from kubeproof.impl.apiserver.context import Admission, Context
+from kubeproof.impl.apiserver.custom.correlation import identity
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.patches.go_json import go_json, go_text
@@ -38,7 +41,8 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
         if not old and (uid := value["metadata"].get("uid")):
             raise conflict(target, f"uid mismatch: the provided object specified uid {uid}, and no existing object was found")
         if strategy.is_custom and live and _without_owners(value) == _without_owners(live):
-            return load(value)  # an apply that changes nothing does not bring the defaults of its version
+            # An apply that changes nothing does not bring the defaults of its version.
+            return load(live | {"metadata": value["metadata"]})
         return checked(patched_object(value, target.kind, context, lambda: go_json(value)))
 
     def checked(value: Object) -> Object:
@@ -53,8 +57,8 @@ def patch(request: Request, target: Target, admission: Admission, context: Conte
     return (yield from update_or_create(target, with_configuration, admission, context, verb="apply"))
 
 
-def _without_owners(value: Object) -> Object:
-    return value | {"metadata": value["metadata"] | {"managedFields": None}}
+def _without_owners(value: Object) -> Hashable:
+    return identity(value | {"metadata": value["metadata"] | {"managedFields": None}})
 
 
 def _require_known(media_type: str, kind: Kind) -> None:
