@@ -6,6 +6,7 @@ The expressions of selectors, the attributes of devices and the status of claims
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 from kubeproof.impl.apiserver import checks
 from kubeproof.impl.apiserver.defaults import fill
@@ -31,10 +32,19 @@ NODES = ("nodeName", "nodeSelector", "allNodes", "perDeviceNodeSelection")
 """The ways in which a slice says where its devices are."""
 
 
-class ClaimStrategy(Strategy):
+class _WithRequests(Strategy):
+    returns_deleted = True
+
+    def loaded(self, stored: Object) -> Object:
+        """Earlier releases stored no defaults, which must not count as a change of the specification."""
+        value = super().loaded(stored)
+        self.default(value)
+        return value
+
+
+class ClaimStrategy(_WithRequests):
     """The specification never changes."""
 
-    returns_deleted = True
     subresources = ("status",)
     kept_by_status = METADATA
 
@@ -47,10 +57,8 @@ class ClaimStrategy(Strategy):
         return checks.immutable("spec", value["spec"], old["spec"])
 
 
-class ClaimTemplateStrategy(Strategy):
+class ClaimTemplateStrategy(_WithRequests):
     """The specification never changes."""
-
-    returns_deleted = True
 
     def default(self, value: Object) -> None:
         _default(value["spec"]["spec"]["devices"])
@@ -73,7 +81,7 @@ def _default(claim: Object) -> None:
                 fill(each, count=1)
 
 
-def _elements(value: Object, name: str, field: str) -> list[tuple[Object, str]]:
+def _elements(value: Object, name: str, field: str) -> list[tuple[Any, str]]:
     return [(each, f"{field}.{name}[{number}]") for number, each in enumerate(value.get(name, ()))]
 
 
@@ -97,9 +105,9 @@ def _claim(claim: Object, field: str) -> Iterator[Cause]:
         yield from _request(request, path)
     for each, path in [*_elements(claim, "constraints", field), *_elements(claim, "config", field)]:
         yield from checks.unique(f"{path}.requests[{{}}]", each.get("requests", ()))
-        for name, place in _elements(each, "requests", path):
-            if name not in known:
-                yield invalid_value(place, name, "must be the name of a request in the claim, or REQUEST/SUBREQUEST")
+        for wanted, place in _elements(each, "requests", path):
+            if wanted not in known:
+                yield invalid_value(place, wanted, "must be the name of a request in the claim, or REQUEST/SUBREQUEST")
     for each, path in _elements(claim, "constraints", field):
         name = next((name for name in ("matchAttribute", "distinctAttribute") if name in each), None)
         if name is None:
