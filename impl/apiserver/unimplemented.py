@@ -42,7 +42,21 @@ def _of(group: str, *plurals: str) -> tuple[str, ...]:
 
 TOPOLOGY_ANNOTATIONS = "topology-mode", "topology-aware-hints"
 PODS, CLAIMS = ("pods",), ("persistentvolumeclaims",)
+REGISTRATION = "admissionregistration.k8s.io"
 GAPS = (
+    Gap(_of(REGISTRATION, "validatingadmissionpolicies"), "spec.auditAnnotations", "the server has no audit log"),
+    Gap(
+        _of(REGISTRATION, "validatingadmissionpolicybindings"),
+        "spec.validationActions",
+        "Audit has no effect, since the server has no audit log",
+        lambda action: action == "Audit",
+    ),
+    Gap(
+        ("namespaces",),
+        "metadata.labels",
+        "pod-security.kubernetes.io/audit has no effect, since the server has no audit log",
+        lambda labels: labels.get("pod-security.kubernetes.io/audit") in ("baseline", "restricted"),
+    ),
     Gap(_of("apiregistration.k8s.io", "apiservices"), "spec.service", "the API is not served, and never becomes available"),
     Gap(
         _of("certificates.k8s.io", "certificatesigningrequests"),
