@@ -9,6 +9,7 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.registry.pod_binding import BINDING
 from kubeproof.impl.apiserver.registry.reviews import REVIEWS
 from kubeproof.tests.impl.apiserver.client import Client
+from kubeproof.tests.impl.apiserver.registry.test_certificate_signing_request import SPEC as SIGNING_REQUEST
 
 POD = {"containers": [{"name": "a", "image": "a"}]}
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": POD}
@@ -34,6 +35,7 @@ NAMES = {"APIService": "v1.example.com", "IPAddress": "10.0.0.1"}
 LEAST = {
     "APIService": {"spec": {"group": "example.com", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1}},
     "CSIStorageCapacity": {"storageClassName": "a"},
+    "CertificateSigningRequest": {"spec": SIGNING_REQUEST},
     "ClusterRoleBinding": ROLE,
     "ControllerRevision": {"data": {"a": 1}, "revision": 1},
     "CronJob": {"spec": {"schedule": "@daily", "jobTemplate": {"spec": JOB}}},
