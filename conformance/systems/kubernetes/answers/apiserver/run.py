@@ -49,6 +49,7 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     return run, RunChecker(options)
 
 
+DISCOVERY = re.compile(r": GET /apis(/certificates\.k8s\.io/v1)?/?(\?|$)")
 ABOUT_RELEASE = re.compile(r"^request \d+: GET /(?:version|openapi)(?:[/?]|$)")
 """Requests for documents that describe the release of kubeproof which wrote the Run, and no state of the cluster."""
 
@@ -68,6 +69,8 @@ class RunChecker(ComparingChecker):
     def __init__(self, options: Options) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
+        self._lacks_approval = not options.admin_token_sha256
+        """The releases that did not write this option did not serve certificatesigningrequests/approval either."""
         access = Access(options.authorization, options.admin_token_sha256)
         self._server = Alone(lambda: self._time, Random(options.seed), libraries=LIBRARIES, access=access)
         self._names: dict[int, str] = {}
@@ -156,7 +159,9 @@ class RunChecker(ComparingChecker):
         if expected.code != seen.code:
             raise OtherAnswer(line, self._names[seen.number], Difference("code", expected.code, seen.code))
         if seen.body is not UNSET:
-            self._compare(line, seen.number, expected.body, seen.body)
+            is_earlier = self._lacks_approval and DISCOVERY.search(self._names[seen.number])
+            bodies = (expected.body, seen.body)
+            self._compare(line, seen.number, *(map(_without_approval, bodies) if is_earlier else bodies))
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
         seen = event.args
@@ -175,3 +180,14 @@ class RunChecker(ComparingChecker):
         expected = msgspec.json.decode(msgspec.json.encode(expected))
         if expected != seen and (difference := Comparison().difference(expected, seen, "answer")):
             raise OtherAnswer(line, self._names[number], difference)
+
+
+def _without_approval(value: Any) -> Any:
+    """A document of discovery without the subresource certificatesigningrequests/approval."""
+    if isinstance(value, dict):
+        return {name: _without_approval(each) for name, each in value.items()}
+    if not isinstance(value, list):
+        return value
+    names = "approval", "certificatesigningrequests/approval"
+    kept = (each for each in value if not isinstance(each, dict) or each.get("subresource", each.get("name")) not in names)
+    return [*map(_without_approval, kept)]
