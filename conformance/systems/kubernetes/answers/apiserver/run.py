@@ -49,7 +49,9 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     return run, RunChecker(options)
 
 
-DISCOVERY = re.compile(r": GET /apis(/certificates\.k8s\.io/v1)?/?(\?|$)")
+DISCOVERY = re.compile(r"^request \d+: GET /apis(?:/[^/?]+/[^/?]+)?/?(?:\?|$)")
+COMPLETED = "admissionregistration.k8s.io", "certificates.k8s.io"
+"""Groups whose discovery lacked categories and subresources in the releases that wrote no `admin_token_sha256`."""
 ABOUT_RELEASE = re.compile(r"^request \d+: GET /(?:version|openapi)(?:[/?]|$)")
 """Requests for documents that describe the release of kubeproof which wrote the Run, and no state of the cluster."""
 
@@ -69,8 +71,7 @@ class RunChecker(ComparingChecker):
     def __init__(self, options: Options) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
-        self._lacks_approval = not options.admin_token_sha256
-        """The releases that did not write this option did not serve certificatesigningrequests/approval either."""
+        self._is_of_earlier_release = not options.admin_token_sha256
         access = Access(options.authorization, options.admin_token_sha256)
         self._server = Alone(lambda: self._time, Random(options.seed), libraries=LIBRARIES, access=access)
         self._names: dict[int, str] = {}
@@ -159,9 +160,9 @@ class RunChecker(ComparingChecker):
         if expected.code != seen.code:
             raise OtherAnswer(line, self._names[seen.number], Difference("code", expected.code, seen.code))
         if seen.body is not UNSET:
-            is_earlier = self._lacks_approval and DISCOVERY.search(self._names[seen.number])
+            is_earlier = self._is_of_earlier_release and DISCOVERY.search(self._names[seen.number])
             bodies = (expected.body, seen.body)
-            self._compare(line, seen.number, *(map(_without_approval, bodies) if is_earlier else bodies))
+            self._compare(line, seen.number, *(map(_without_completed, bodies) if is_earlier else bodies))
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
         seen = event.args
@@ -182,12 +183,13 @@ class RunChecker(ComparingChecker):
             raise OtherAnswer(line, self._names[number], difference)
 
 
-def _without_approval(value: Any) -> Any:
-    """A document of discovery without the subresource certificatesigningrequests/approval."""
-    if isinstance(value, dict):
-        return {name: _without_approval(each) for name, each in value.items()}
-    if not isinstance(value, list):
-        return value
-    names = "approval", "certificatesigningrequests/approval"
-    kept = (each for each in value if not isinstance(each, dict) or each.get("subresource", each.get("name")) not in names)
-    return [*map(_without_approval, kept)]
+def _without_completed(document: Any) -> Any:
+    """A document of discovery without the resources of the groups in COMPLETED."""
+    match document:
+        case {"kind": "APIResourceList", "groupVersion": str(version)} if version.partition("/")[0] in COMPLETED:
+            return document | {"resources": []}
+        case {"kind": "APIGroupDiscoveryList", "items": list(groups)}:
+            return document | {"items": [*map(_without_completed, groups)]}
+        case {"metadata": {"name": str(name)}, "versions": _} if name in COMPLETED:
+            return document | {"versions": []}
+    return document
