@@ -131,7 +131,7 @@ def member(value: Object, name: str, type_: type[Value]) -> Value:
 
 def until_calls(operation: Operation[Value], results: Sequence[Result] | None = None) -> Operation[Value | Calls]:
     """Begin an operation, or resume it with the results of its calls. It goes on until it ends, or has further calls."""
-    steps = cast(Generator[Any, Any, Value], operation)
+    steps: Generator[Any, Any, Value] = operation
     try:
         request = steps.send(results)
         while not isinstance(request, Calls):
@@ -142,5 +142,6 @@ def until_calls(operation: Operation[Value], results: Sequence[Result] | None = 
             else:
                 request = steps.send(response)
     except StopIteration as end:
-        return cast(Value, end.value)
+        value: Value = end.value
+        return value
     return request

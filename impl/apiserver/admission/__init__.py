@@ -68,7 +68,7 @@ class AllPlugins(Admission):
             PodResizeValidator(caches),
         )
         self._dynamic = mutating, validating = MutatingAdmission(caches, kinds, first), ValidatingAdmission(caches, kinds)
-        self._configurations = [caches.of(each) for each in CONFIGURED_BY]
+        self._configurations = [caches.of(each).present for each in CONFIGURED_BY]
         self._plugins: tuple[Admission, ...] = (
             *first,
             mutating,
@@ -96,10 +96,7 @@ class AllPlugins(Admission):
 
     def _steps(self, write: Write) -> _Steps:
         """The steps of the plugins that are called for a resource. Most clusters have neither webhooks nor policies."""
-        resource, is_configured = write.target.kind.resource, False
-        for cache in self._configurations:
-            is_configured |= not cache.is_empty
-        key = resource, is_configured
+        key = resource, is_configured = write.target.kind.resource, any(self._configurations)
         if key not in self._concerned:
             plugins = [each for each in self._plugins if is_configured or each not in self._dynamic]
             plugins = [each for each in plugins if not each.resources or resource in each.resources]

@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 from bisect import bisect_left, insort
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, KeysView
 from itertools import takewhile
 from typing import NamedTuple, Protocol, cast
 
@@ -108,9 +108,9 @@ class WatchCache:
         return self._keys[begin : bisect_left(self._keys, f"{prefix}{LAST}", begin)]
 
     @property
-    def is_empty(self) -> bool:
-        """Whether it has no object."""
-        return not self._objects
+    def present(self) -> KeysView[str]:
+        """The keys of its objects, as a view that follows the changes."""
+        return self._objects.keys()
 
     @property
     def changed_at(self) -> int:
