@@ -95,6 +95,8 @@ class Discovery:
     def answer(self, request: Request) -> Response | None:
         """The response to a request, or None if it is about objects. Raises ApiError."""
         path = request.path.rstrip("/")
+        if path.count("/") > 3 and not path.startswith("/openapi/"):
+            return None
         if path in HEALTH:
             return Response(200, "ok")
         elements = path.split("/")[1:]

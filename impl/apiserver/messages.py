@@ -21,7 +21,7 @@ class Request(NamedTuple):
         """A request to a path with a query, as HTTP has it."""
         path, _, query = url.partition("?")
         lower = {name.lower(): value for name, value in (headers or {}).items()}
-        pairs = parse_qsl(query, keep_blank_values=True)
+        pairs = parse_qsl(query, keep_blank_values=True) if query else []
         parameters = dict(pairs)
         if "command" in parameters:
             parameters["command"] = "\0".join(value for name, value in pairs if name == "command")

@@ -58,5 +58,7 @@ def require_route(request: Request, target: Target) -> None:
     if request.method == "PATCH" and takes_patches and content_type(request) not in PATCHES:
         raise NoRoute(415, "UnsupportedMediaType", "415: Unsupported Media Type")
     accept = request.headers.get("accept") or "*/*"
-    if not any(each.partition(";")[0].strip() in ("*/*", *MEDIA_TYPES) for each in accept.split(",")):
+    if accept not in MEDIA_TYPES and not any(
+        each.partition(";")[0].strip() in ("*/*", *MEDIA_TYPES) for each in accept.split(",")
+    ):
         raise NoRoute(406, "NotAcceptable", f"406: Not Acceptable\n\nAvailable representations: {', '.join(MEDIA_TYPES)}")

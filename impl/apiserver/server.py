@@ -69,9 +69,10 @@ class ApiServer:
             context.authorizer, context.admin_token_sha256 = self._authorizer, self.access.admin_token_sha256
             context = yield from authenticated(request, context)
             context = _authorized(request, context)
-            if found := self._kinds.at(self.caches).discovery.answer(request):
+            served = self._kinds.at(self.caches)
+            if found := served.discovery.answer(request):
                 return found
-            target = self.directory.target(request.path)
+            target = served.directory.target(request.path)
             if target is None:
                 if not self.directory.is_of_group(request.path):
                     return Response(404, "404 page not found\n")
@@ -164,4 +165,4 @@ def _authorized(request: Request, context: Context) -> Context:
 
 def _distinct(warnings: list[str]) -> tuple[str, ...]:
     """A write that was tried again after a conflict has met its warnings twice."""
-    return tuple(dict.fromkeys(warnings))
+    return tuple(dict.fromkeys(warnings)) if warnings else ()
