@@ -7,6 +7,7 @@ what happens only inside of a container.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import cache
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.context import Admission, Context, Write
@@ -114,12 +115,15 @@ class Unimplemented(Admission):
 
 
 def _warnings(value: Object, resource: str, subresource: str, kind: str, context: Context) -> Iterator[str]:
-    for gap in GAPS:
-        is_about = (
-            resource in gap.resources and subresource == gap.subresource and (context.is_simulated or not gap.only_simulated)
-        )
-        if is_about and (not gap.field or any(map(gap.applies, _values(value, gap.field)))):
+    for gap in _gaps(resource, subresource, context.is_simulated):
+        if not gap.field or any(map(gap.applies, _values(value, gap.field))):
             yield gap.warning(kind)
+
+
+@cache
+def _gaps(resource: str, subresource: str, is_simulated: bool) -> list[Gap]:
+    about = (gap for gap in GAPS if resource in gap.resources and subresource == gap.subresource)
+    return [gap for gap in about if is_simulated or not gap.only_simulated]
 
 
 def _values(value: Object, path: str) -> list[Any]:
@@ -127,5 +131,7 @@ def _values(value: Object, path: str) -> list[Any]:
     values = [value]
     for name in path.split("."):
         found = [each[name] for each in values if each.get(name) is not None]
+        if not found:
+            return []
         values = [element for each in found for element in (each if isinstance(each, list) else (each,))]
     return values
