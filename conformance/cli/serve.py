@@ -91,7 +91,7 @@ class _Serve(click.Command):
         """Run only what follows `--`: in `--apply *.yaml`, the second file is no command."""
         after = len(args) - args.index("--") - 1 if "--" in args else 0
         rest = super().parse_args(ctx, args)
-        if len(command := ctx.params.get("command") or ()) > after:
+        if len(command := ctx.params.get("command") or []) > after:
             ctx.fail(f"Got unexpected extra argument ({printable(command[0])}): a command follows --, and --apply takes one path")
         return rest
 

@@ -55,7 +55,7 @@ def serve(
         authorization=authorization,
         webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
         stand_in=StandIn(rules),
-        manifests=read_manifests(map(os.fspath, apply)),
+        manifests=read_manifests([os.fspath(each) for each in apply]),
     )
     with tempfile.TemporaryDirectory(prefix="kubeproof-") as folder:
         with running(options, Path(out or Path(folder, "run.ndjson"))) as cluster:
