@@ -38,7 +38,7 @@ def _take_all(judge: Judge, files: Sources, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
     versioned, timed = Ordered[Sighting | Listing]("at"), Ordered[Outcome]("ended")
     for facts, size in files.facts(judge.context):
-        versioned.add([fact for fact in facts if type(fact) is not Outcome], size)
+        versioned.add([fact for fact in facts if not isinstance(fact, Outcome)], size)
         timed.add([fact for fact in facts if type(fact) is Outcome], size)
     judge.begin(chain.from_iterable(timed))
     for block in versioned:
