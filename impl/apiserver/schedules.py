@@ -132,6 +132,8 @@ def _range(term: str, least: int, most: int, names: dict[str, int]) -> range:
         bounds = [least, most]
     elif slash and len(bounds) == 1:
         bounds.append(most)
+    if len(bounds) == 2 and least <= bounds[1] < bounds[0] <= most:
+        raise InvalidSchedule(f"beginning of range ({bounds[0]}) beyond end of range ({bounds[1]}): {term}")
     if step < 1 or len(bounds) > 2 or not least <= bounds[0] <= bounds[-1] <= most:
         raise InvalidSchedule(f"expected numbers between {least} and {most}, with , - * or /, got {term!r}")
     return range(bounds[0], bounds[-1] + 1, step)
