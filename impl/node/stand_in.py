@@ -134,6 +134,9 @@ def _predicted(container: Object) -> Outcome | None:
 
 def _ordinary(pod: Object, container: Object) -> Behaviour:
     """How a container behaves without settings."""
+    security = (pod["spec"].get("securityContext") or {}) | (container.get("securityContext") or {})
+    if security.get("runAsNonRoot") and security.get("runAsUser") == 0:  # the kubelet needs no image to see this
+        return Behaviour(starts=False, waiting=("CreateContainerConfigError", "container's runAsUser breaks non-root policy"))
     named, is_init = images.by_name(pod, container), _is_init(pod, container)
     policy = container.get("restartPolicy") or ("OnFailure" if is_init else pod["spec"].get("restartPolicy", "Always"))
     if named != Behaviour() or policy == "Always" or images.name_of(container["image"]) == "pause":

@@ -67,6 +67,13 @@ def annotated(**values: str) -> Any:
         (annotated(behavior="pending"), {}, {}, "Pending ContainerCreating"),
         (annotated(behavior="unready", behavior__main="runs"), {}, {}, "Running ready"),
         (annotated(behavior__first="fails"), INIT, {}, "Pending PodInitializing"),
+        (
+            {},
+            {"securityContext": {"runAsNonRoot": True}},
+            {"securityContext": {"runAsUser": 0}},
+            "Pending CreateContainerConfigError",
+        ),
+        ({}, {"securityContext": {"runAsNonRoot": True, "runAsUser": 0}}, {"securityContext": {"runAsUser": 7}}, "Running ready"),
         (annotated(behavior="fail"), {}, {}, "Pending CreateContainerConfigError"),
         (annotated(exit_code="256"), {}, {}, "Pending CreateContainerConfigError"),
     ],
