@@ -21,9 +21,9 @@ SEPARATOR = "\n"
 
 def acting_user(request: Request, sender: User, authorizer: Authorizer) -> User:
     """The user whom the headers of a request name, or else its sender. Raises ApiError."""
-    headers = {name: value.split(SEPARATOR) for name, value in request.headers.items() if name.startswith(PREFIX)}
-    if not headers:
+    if PREFIX not in " ".join(request.headers):  # the quickest test, as nearly all requests end here
         return sender
+    headers = {name: value.split(SEPARATOR) for name, value in request.headers.items() if name.startswith(PREFIX)}
     name, uid = (headers.get(PREFIX + each, [""])[0] for each in ("user", "uid"))
     extra = {unquote(key.removeprefix(EXTRA)): tuple(values) for key, values in headers.items() if key.startswith(EXTRA)}
     wanted = User(name, uid, tuple(headers.get(f"{PREFIX}group", ())), extra)

@@ -26,10 +26,11 @@ def get(caches: WatchCaches, request: Request, target: Target, context: Context)
 
 
 def _stored(caches: WatchCaches, version: str, target: Target) -> Operation[Object]:
+    key = target.key
     try:
         if not target.kind.strategy.is_cached:
-            return (yield from storage.get(target.key, version))
-        return (yield from storage.cached_get(caches.of(target.key), target.key, version))
+            return (yield from storage.get(key, version))
+        return (yield from storage.cached_get(caches.of(key), key, version))
     except storage.NotFound:
         raise not_found(target) from None
     except storage.InvalidVersion:

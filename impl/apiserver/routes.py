@@ -24,6 +24,8 @@ DURATION = re.compile(r"[-+]?(0|((\d+(\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|
 def verb_of(request: Request, target: Target) -> str:
     """The verb of a request to objects, as authorization names it. Raises ApiError if the address does not have the method."""
     method = request.method
+    if method == "GET" and target.name and not (target.subresource or target.is_watch):
+        return "get"
     if target.is_watch or (method == "GET" and not target.name and is_true(request.query, "watch")):
         verbs = {"GET": "watch"}
     elif target.subresource == "finalize":
