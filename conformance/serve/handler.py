@@ -8,15 +8,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cached_property
 from itertools import count
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import rejected
-from kubeproof.conformance.serve.webhook_client import WebhookClient
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.errors import internal_error
@@ -24,6 +24,9 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.storage import Operation, compact
 from kubeproof.impl.apiserver.watch import Event, Watch
 from kubeproof.impl.apiserver.webhook_calls import Calls, Result, Webhooks, until_calls
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.serve.webhook_client import WebhookClient
 
 LATE_S = 3
 """Longest wait of a client for a version that the store has not reached (apiserver, pkg/storage/cacher/watch_cache.go)."""
@@ -64,12 +67,19 @@ class Handler:
         destinations: Destinations | None = None,
     ) -> None:
         self._server, self._clock, self._save, self._recording = server, clock, save, recording
-        self._webhooks = WebhookClient(destinations or Destinations())
+        self._destinations = destinations or Destinations()
         self._waiting: dict[int, asyncio.Task[Response]] = {}
         """The requests and watches that wait for webhooks."""
         self._numbers = count()
         self._failure: InvalidInput | None = None
         self._has_failed = asyncio.Event()
+
+    @cached_property
+    def _webhooks(self) -> WebhookClient:
+        """It needs the extra `server`, which a cluster without HTTP does not."""
+        from kubeproof.conformance.serve.webhook_client import WebhookClient
+
+        return WebhookClient(self._destinations)
 
     def handle(self, request: Request) -> tuple[int, Response]:
         """Answer a request at once, without webhooks. Returns its number, too, by which a Run connects what belongs together."""
