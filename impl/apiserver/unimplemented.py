@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
+from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.registry.pod_template import TEMPLATES, template_of
 from kubeproof.impl.apiserver.storage import Operation
@@ -41,6 +42,11 @@ def _of(group: str, *plurals: str) -> tuple[str, ...]:
     return tuple(f"{plural}.{group}" for plural in plurals)
 
 
+REFERENCES = {
+    f"{prefix}{suffix}": kind
+    for prefix, kind in (("configMap", "ConfigMap"), ("secret", "Secret"))
+    for suffix in ("", "Ref", "KeyRef")
+}
 TOPOLOGY_ANNOTATIONS = "topology-mode", "topology-aware-hints"
 PODS, CLAIMS = ("pods",), ("persistentvolumeclaims",)
 REGISTRATION = "admissionregistration.k8s.io"
@@ -110,8 +116,30 @@ class Unimplemented(Admission):
             context.warnings += _warnings(write.value, kind.resource, subresource, kind.name, context)
             if kind.resource in TEMPLATES and not subresource:
                 context.warnings += _warnings(template_of(write.value, kind.resource), "pods", "", "Pod", context)
-        return
-        yield
+            # Simulated clusters keep their requests to the store, on which their seeds depend.
+            if kind.resource == "pods" and write.old is None and not context.is_simulated:
+                yield from _warn_of_missing(write.value, context)
+
+
+def _warn_of_missing(pod: Object, context: Context) -> Operation[None]:
+    """The stand-in for containers does not wait for these, since the hook that would create one does not run either."""
+    for kind, name in dict.fromkeys(_required(pod["spec"])):
+        key = f"/{kind.lower()}s/{pod['metadata']['namespace']}/{name}"
+        is_key = bool(name.strip(".")) and "/" not in name  # the names in volumes are not validated
+        if not (is_key and (yield from storage.get(key, ignore_not_found=True))):
+            context.warnings.append(f"{PREFIX}starts pods without their {kind} {name}, for which a real kubelet would wait")
+
+
+def _required(spec: Object) -> Iterator[tuple[str, str]]:
+    """The kind and name of each ConfigMap and Secret that a pod mounts or has in its environment, unless it is optional."""
+    sources = [*(spec.get("volumes") or ())]
+    for container in (*(spec.get("initContainers") or ()), *spec["containers"]):
+        sources += container.get("envFrom") or ()
+        sources += [each["valueFrom"] for each in container.get("env") or () if each.get("valueFrom")]
+    for source in sources:
+        for field, reference in source.items():
+            if field in REFERENCES and reference and not reference.get("optional"):
+                yield REFERENCES[field], reference.get("secretName") or reference.get("name", "")
 
 
 def _warnings(value: Object, resource: str, subresource: str, kind: str, context: Context) -> Iterator[str]:

@@ -64,3 +64,16 @@ def row(gap: Gap) -> str:
     part = f"`/{gap.subresource}`" if gap.subresource else gap.field and f"`{gap.field}`"
     kinds = ", ".join(BY_RESOURCE[each].name for each in gap.resources)
     return f"| {kinds} | {part or 'all'} | {gap.only_simulated * 'with `--masters`: '}{gap.consequence} |"
+
+
+@pytest.mark.parametrize("name", ["typo", "../x"])
+def test_a_pod_that_a_real_kubelet_would_not_start(name):
+    client = Client()
+    client.create("default", in_default("serviceaccounts"))
+    client.create("there", in_default("secrets"))
+    references = [{"secretRef": {"name": "there"}}, {"secretRef": {"name": "gone", "optional": True}}]
+    container = {"name": "a", "image": "a", "envFrom": references}
+    client.create(
+        "a", in_default("pods"), spec={"containers": [container], "volumes": [{"name": "v", "configMap": {"name": name}}]}
+    )
+    assert client.warnings == [f"kubeproof starts pods without their ConfigMap {name}, for which a real kubelet would wait"]
