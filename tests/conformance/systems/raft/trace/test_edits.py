@@ -837,7 +837,9 @@ def assert_holds(path: Path, lines: Lines, events_: int) -> None:
 @pytest.mark.parametrize("share", range(1, 21))
 def test_a_prefix_is_accepted(share: int, tmp_path: Path) -> None:
     lines = long_trace()[: len(long_trace()) * share // 20 - share % 3]
-    assert_holds(tmp_path / "trace.ndjson", lines, len(lines))
+    result = check_file(write_trace(tmp_path / "trace.ndjson", lines), None, Limits())
+    verdict = Verdict.UNKNOWN if share == 1 else Verdict.HOLDS  # the first part ends before any election
+    assert (result.verdict, result.details["events"]) == (verdict, len(lines)), result.message
 
 
 def test_other_names_are_accepted(tmp_path: Path) -> None:
