@@ -136,7 +136,8 @@ def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None
         with server.client() as client:
             server.send(client, "POST", "/api/v1/namespaces/default/services", service)
             server.send(client, "DELETE", "/api/v1/namespaces/default/services/s")
-        until(lambda: '"DELETED"' in file.read_text())
+            server.send(client, "POST", "/api/v1/namespaces/default/services", service)
+        until(lambda: '"ADDED"' in file.read_text().partition('"DELETED"')[2])
         process.send_signal(signal.SIGTERM)
         assert "lines from kubeproof" in process.communicate()[0]
     result = check_file(str(out), None, Limits())
