@@ -30,7 +30,7 @@ class Leaders(Rule):
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._reported: set[tuple[str, str, int | None]] = set()
-        """Each actor is reported once in a tenure."""
+        """The actors and tenures of which a violation is certain."""
         self._last_holders: dict[str, str] = {}
 
     @property
@@ -106,7 +106,9 @@ class Leaders(Rule):
         if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
             actor, holder = self.processes.actors[request.actor], spec.holder_identity or "nobody"
             if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
-                self._reported.add(key)
+                # A violation that rests on times may be withdrawn when clocks turn out to differ, so it must hide no other.
+                if request.is_new:
+                    self._reported.add(key)
                 self.violated(
                     ID,
                     f"{actor} {write.what} while {holder} holds Lease {lease.life.name}",

@@ -543,3 +543,17 @@ def test_a_write_after_a_release(releaser, later_s, is_violated):
     logs.now += later_s - 9
     logs.write("scheduler-1", "pods", "n/a", spec={})
     assert (result_of(logs, AUDIT).properties.get("one_active_leader") == "violated") == is_violated
+
+
+def test_a_violation_that_clocks_explain_hides_no_later_one():
+    logs = with_pods("n/a")
+    logs.lease("scheduler-2", LEASE, "two")
+    logs.read("scheduler-1", "leases", LEASE)
+    logs.bind("scheduler-1", "n/a", "x")
+    move_on(logs)
+    logs.write("scheduler-1", "pods", "n/b", spec={})
+    logs.revision += 1
+    logs.write("admin", "services", "n/second", spec={})
+    logs.now, logs.revision = logs.now + 100, logs.revision - 2  # through a server whose clock is far ahead
+    logs.write("admin", "services", "n/first", spec={})
+    assert result_of(logs, AUDIT).properties["one_active_leader"] == "violated"
