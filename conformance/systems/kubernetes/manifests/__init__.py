@@ -1,0 +1,1 @@
+"""`kubeproof manifests`: what rollouts, drains and failures can do to the workloads of a user."""

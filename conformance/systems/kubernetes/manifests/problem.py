@@ -1,0 +1,53 @@
+"""What is explored: the objects of a user, and what they are expected to guarantee. All of it can be sent to another process."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal, NamedTuple
+
+Json = dict[str, Any]
+Scores = Literal["even", "any"]
+
+
+class Ref(NamedTuple):
+    """Names an object. The namespace is empty for the kinds that have none."""
+
+    kind: str
+    namespace: str
+    name: str
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+
+def ref_of(value: Json) -> Ref:
+    """The reference to an object."""
+    return Ref(value["kind"], value["metadata"].get("namespace", ""), value["metadata"]["name"])
+
+
+@dataclass(frozen=True, slots=True)
+class Invariant:
+    """A property of the user. `eventually` is judged in the states at rest, `always` in all states of an event."""
+
+    name: str
+    when: Literal["always", "eventually"]
+    holds: Callable[[Callable[[str], Sequence[Json]]], bool]
+    """Is called with a function that lists the objects of a resource, such as `pods`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Problem:
+    """A cluster with its workloads."""
+
+    objects: tuple[Json, ...]
+    """Nodes and all other objects, each with `kind` and, if the kind has one, a namespace. Pods on nodes are where the search starts."""
+    old: tuple[Json, ...] | None = None
+    """The version that is deployed. If it is given, it is what gets installed, and a rollout applies `objects`."""
+    invariants: tuple[Invariant, ...] = ()
+    single_replicas: bool = False
+    """Whether a workload with one replica and no budget has to be available, too."""
+    scores: Scores = "even"
+    """`even`: the scheduler's scores count, with all nodes equally loaded. `any`: a pod may go to any node that fits."""
+    seed: int = 0
+    """Decides the random walks that follow an unfinished search."""
