@@ -1,0 +1,267 @@
+"""Steps of a cluster as sentences: who did what to which object, with all writes, in the words of Kubernetes.
+
+A `Write` is made of a request or of an object before and after it. `sentence` joins the writes of one step.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from functools import cache
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.requests import Object, collection_of
+
+FIELDS_SHOWN = 3
+"""An update names this many of the fields that it has changed, and counts the others."""
+VALUE_LENGTH_MAX = 40
+_BOOKKEEPING = frozenset(
+    {"resourceVersion", "generation", "managedFields", "lastTransitionTime", "lastUpdateTime", "lastHeartbeatTime"}
+    | {"lastProbeTime", "timeAdded"}
+)
+"""Fields that change with other fields, and so explain nothing."""
+_CONTROLLERS = {"PodDisruptionBudget": "disruption", "Node": "node lifecycle", "ResourceQuota": "quota"}
+_VERBS = {"POST": "create", "PUT": "update", "PATCH": "update", "DELETE": "delete"}
+
+
+class Write(NamedTuple):
+    """A write, or an attempt that the API server has rejected.
+
+    `verb` is in its base form, and `detail` follows the object: "bind", "pod web-1", "to node-2".
+    """
+
+    verb: str
+    object: str
+    detail: str = ""
+    rejection: str = ""
+
+
+def sentence(actor: str, writes: Iterable[Write]) -> str:
+    """Return what an actor has done in one step. Neighbouring writes that differ only in the name share their verb."""
+    clauses = []
+    for (verb, noun, detail, rejection), alike in groupby(writes, _without_name):
+        names = [*dict.fromkeys(each.object.rpartition(" ")[2] for each in alike)]
+        what = _words(_plural(noun) if noun and len(names) > 1 else noun, listed(names), detail)
+        clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{_plural(verb)} {what}")
+    separator = "; " if any("," in each for each in clauses) else ", "
+    return f"{actor} {separator.join(clauses) or 'writes nothing'}"
+
+
+def of_request(request: Request, response: Response | None = None, before: Object | None = None) -> Write | None:
+    """Return the write of a request, or None if it only reads. With the object before, the write says what has changed."""
+    if request.method not in _VERBS:
+        return None
+    sent = _decoded(request.body)
+    received = _mapping(response.body if response else None)
+    is_rejected = response is not None and response.code >= 400
+    stored = {} if is_rejected or received.get("kind") == "Status" else received
+    resource, namespace = collection_of(request.path)
+    name, _, subresource = request.path.removeprefix(resource.path(namespace)).strip("/").partition("/")
+    own = before or ({} if subresource in ("binding", "eviction", "scale", "token") else stored or sent)
+    kind = _kinds().get(resource.everywhere) or (own.get("kind") != "DeleteOptions" and own.get("kind")) or resource.plural
+    target = named(kind, name or _name(stored) or _name(sent), namespace)
+    if request.method == "DELETE" and not name:
+        write = Write("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+    elif subresource == "binding":
+        write = Write("bind", target, f"to {_at(sent, 'target', 'name')}")
+    elif subresource == "eviction":
+        write = Write("evict", target)
+    elif subresource == "scale" and (replicas := _at(stored or sent, "spec", "replicas")) is not None:
+        write = Write("scale", target, f"to {replicas}")
+    elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
+        write = of_change(before, stored, kind)
+    else:
+        write = Write(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
+    return write._replace(rejection=_rejection(response)) if response and is_rejected else write
+
+
+def of_change(before: Object | None, after: Object | None, kind: str = "") -> Write:
+    """Return the write that has turned an object into another. None stands for an absent object."""
+    value = after or before or {}
+    kind = kind or value.get("kind", "object")
+    target = named(kind, _name(value), _at(value, "metadata", "namespace") or "")
+    if before is None:
+        return Write("create", target)
+    if after is None:
+        return Write("remove" if _at(before, "metadata", "deletionTimestamp") else "delete", target)
+    changes = [*_changes(before, after, "")]
+    for write, explained in _idioms(kind, target, before, after):
+        others = [each for each in changes if not each[0].startswith(explained)]
+        return write._replace(detail=_words(write.detail, _fields(others)))
+    if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
+        return Write("update", f"the status of {target}", _fields([(p.removeprefix("status."), *v) for p, *v in changes]))
+    return Write("update", target, _fields(changes))
+
+
+def named(kind: str, name: str, namespace: str = "") -> str:
+    """Return an object as the documentation of Kubernetes calls it. The namespace `default` is omitted."""
+    return f"{'pod' if kind == 'Pod' else kind} {name if namespace in ('', 'default') else f'{namespace}/{name}'}"
+
+
+def name_of(value: Object) -> str:
+    """Return the kind and the name of an object."""
+    return named(value.get("kind", "object"), _name(value), _at(value, "metadata", "namespace") or "")
+
+
+def controller_of(kind: str) -> str:
+    """Return the controller that reconciles a kind, as the actor of a sentence."""
+    return f"the {_CONTROLLERS.get(kind, kind)} controller"
+
+
+def numbered(sentences: Iterable[str]) -> list[str]:
+    """Return the sentences with their numbers, which are aligned."""
+    texts = list(sentences)
+    return [f"{number:>{len(str(len(texts)))}}. {text}" for number, text in enumerate(texts, 1)]
+
+
+def counted(count: int, noun: str) -> str:
+    """Return a number with its noun: "1 pod", "2 pods"."""
+    return f"{count:,} {noun if count == 1 else _plural(noun)}"
+
+
+def listed(texts: Iterable[str]) -> str:
+    """Return an enumeration: "a, b and c"."""
+    *first, last = [*texts] or [""]
+    return f"{', '.join(first)} and {last}" if first else last
+
+
+def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Write, tuple[str, ...]]]:
+    """Yield the updates for which Kubernetes has a verb, each with the fields that this verb explains."""
+
+    def both(*path: str) -> tuple[Any, Any]:
+        return _at(before, *path), _at(after, *path)
+
+    old, new = both("metadata", "deletionTimestamp")
+    if new and not old:
+        yield Write("delete", target), ("metadata.deletion", "status")
+    old, new = both("spec", "nodeName")
+    if kind == "Pod" and new and not old:
+        yield Write("bind", target, f"to {new}"), ("spec.nodeName", "status")
+    old, new = both("spec", "replicas")
+    if old != new and None not in (old, new):
+        yield Write("scale", target, f"from {old} to {new}"), ("spec.replicas", "metadata.annotations.deployment.kubernetes.io")
+    old, new = both("spec", "unschedulable")
+    if kind == "Node" and bool(old) != bool(new):
+        yield Write("cordon" if new else "uncordon", target), ("spec.unschedulable",)
+    old, new = (_taints(before), _taints(after)) if kind == "Node" else ([], [])
+    yield from _set_idioms(old, new, Write("taint", target, "with {}"), Write("untaint", target, "({})"), "spec.taints")
+    old, new = (finalizers or [] for finalizers in both("metadata", "finalizers"))
+    added, removed = Write("add", "finalizer {}", f"to {target}"), Write("remove", "finalizer {}", f"from {target}")
+    yield from _set_idioms(old, new, added, removed, "metadata.finalizers")
+    old, new = ([named(each["kind"], each["name"]) for each in owners or ()] for owners in both("metadata", "ownerReferences"))
+    adopted, released = Write("adopt", target, "for {}"), Write("release", target, "from {}")
+    yield from _set_idioms(old, new, adopted, released, "metadata.ownerReferences")
+    old, new = both("spec", "holderIdentity")
+    if kind == "Lease" and (old or new):
+        yield Write("renew" if old == new else "acquire" if new else "release", target), ("spec",)
+    if kind in ("Pod", "Node") and _is_ready(before) != _is_ready(after):
+        yield Write("mark", target, "ready" if _is_ready(after) else "not ready"), ("status",)
+
+
+def _set_idioms(
+    old: list[str], new: list[str], added: Write, removed: Write, field: str
+) -> Iterator[tuple[Write, tuple[str, ...]]]:
+    """Yield the write that has only added members to a list, or only removed some. They replace `{}` in it."""
+    more, fewer = [each for each in new if each not in old], [each for each in old if each not in new]
+    if bool(more) != bool(fewer):
+        write, members = (added, listed(more)) if more else (removed, listed(fewer))
+        yield Write(*[part.replace("{}", members) for part in write]), (field,)
+
+
+def _taints(node: Object) -> list[str]:
+    return [f"{each.get('key')}:{each.get('effect')}" for each in _at(node, "spec", "taints") or ()]
+
+
+def _is_ready(value: Object) -> bool:
+    return any(each.get("type") == "Ready" and each.get("status") == "True" for each in _at(value, "status", "conditions") or ())
+
+
+def _changes(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
+    """Yield each field that differs, with both values. Members of lists are identified by name or type where they have one."""
+    if before == after:
+        return
+    old, new = _members(before), _members(after)
+    if old is None or new is None:
+        yield path, before, after
+        return
+    for name in old | new:
+        if name not in _BOOKKEEPING:
+            yield from _changes(old.get(name), new.get(name), f"{path}.{name}" if path else name)
+
+
+def _members(value: Any) -> dict[str, Any] | None:
+    if value is None or isinstance(value, dict):
+        return value or {}
+    for key in ("name", "type") if isinstance(value, list) else ():
+        members = {each[key]: each | {key: None} for each in value if isinstance(_at(each, key), str)}
+        if len(members) == len(value):
+            return members
+    return None
+
+
+def _fields(changes: list[Any]) -> str:
+    shown = [f"{path}: {_value(old)} -> {_value(new)}" for path, old, new in changes[:FIELDS_SHOWN]]
+    more = [f"{len(changes) - len(shown)} more"] if len(changes) > len(shown) else []
+    return f"({', '.join(shown + more)})" if shown else ""
+
+
+def _value(value: Any) -> str:
+    text = "none" if value is None else value if isinstance(value, str) and value else json.dumps(value)
+    return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX]}..."
+
+
+def _rejection(response: Response) -> str:
+    """Return the message of an error. That of a rejected eviction is always the same, and its cause names the budget."""
+    causes = _at(response.body, "details", "causes") or ()
+    budgets = [each["message"] for each in causes if _at(each, "reason") == "DisruptionBudget" and "message" in each]
+    return str(next(iter(budgets), None) or _at(response.body, "message") or f"status {response.code}")
+
+
+@cache
+def _kinds() -> dict[str, str]:
+    """Return the built-in kinds by the paths of their collections."""
+    from kubeproof.impl.apiserver.registry.kinds import KINDS
+
+    return {f"/{'apis' if each.group else 'api'}/{each.api_version}/{each.plural}": each.name for each in KINDS}
+
+
+def _without_name(write: Write) -> tuple[str, str, str, str]:
+    return write.verb, write.object.rpartition(" ")[0], write.detail, write.rejection
+
+
+def _plural(word: str) -> str:
+    """Return the plural of a noun, which is also how English forms the third person of a verb."""
+    if word.endswith("y") and word[-2:-1] not in "aeiou":
+        return f"{word[:-1]}ies"
+    if word.endswith("s") and not word.endswith(("ss", "us")):  # Endpoints, or a resource whose kind is unknown
+        return word
+    return f"{word}es" if word.endswith(("s", "sh", "ch", "x")) else f"{word}s"
+
+
+def _name(value: Object) -> str:
+    prefix = _at(value, "metadata", "generateName")
+    return str(_at(value, "metadata", "name") or (f"{prefix}*" if prefix else ""))
+
+
+def _words(*parts: str) -> str:
+    return " ".join(filter(None, parts))
+
+
+def _at(value: Any, *path: str) -> Any:
+    for name in path:
+        value = _mapping(value).get(name)
+    return value
+
+
+def _mapping(value: Any) -> Object:
+    return value if isinstance(value, dict) else {}
+
+
+def _decoded(body: bytes) -> Object:
+    """Return the object in a request. A JSON patch and a body in another format have none."""
+    try:
+        return _mapping(json.loads(body))
+    except (ValueError, RecursionError):
+        return {}
