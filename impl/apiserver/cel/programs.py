@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import cache, lru_cache
 from typing import Any
 
@@ -16,7 +17,7 @@ from kubeproof.impl.apiserver.cel.types import Type
 from kubeproof.impl.apiserver.cel.values import CALL_LIMIT, EvaluationError
 from kubeproof.impl.apiserver.libraries import Libraries
 
-__all__ = ["Budget", "CompileError", "Program", "TooExpensive", "compile_"]
+__all__ = ["Budget", "CompileError", "Program", "TooExpensive", "checked", "compile_", "parsed"]
 
 
 class TooExpensive(EvaluationError):
@@ -67,11 +68,27 @@ def compile_(libraries: Libraries, text: str, variables: Mapping[str, Type], *, 
 
 @lru_cache(2048)
 def _compiled(libraries: Libraries, text: str, variables: tuple[tuple[str, Type], ...], has_patches: bool) -> Program:
-    try:
-        tree = read_tree(libraries.parse_cel(text))
-        check_types(tree, dict(variables), _functions(has_patches), has_patches=has_patches)
+    return checked(libraries, parsed(libraries, text), dict(variables), has_patches=has_patches)
+
+
+def parsed(libraries: Libraries, text: str) -> Node:
+    """Return the tree of an expression, without types. Raises CompileError."""
+    with _compiling():
+        return read_tree(libraries.parse_cel(text))
+
+
+def checked(libraries: Libraries, tree: Node, variables: Mapping[str, Type], *, has_patches: bool = False) -> Program:
+    """Check the types of a tree, which is changed in place. Raises CompileError."""
+    with _compiling():
+        check_types(tree, variables, _functions(has_patches), has_patches=has_patches)
         check_literals(tree, libraries)
         return Program(tree, libraries)
+
+
+@contextmanager
+def _compiling() -> Iterator[None]:
+    try:
+        yield
     except ValueError as error:
         raise CompileError(str(error)) from None
     except RecursionError:

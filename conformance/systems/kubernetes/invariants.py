@@ -1,0 +1,164 @@
+"""Users' invariants: expressions in CEL over `objects("pods")` and other kinds, which hold `always` or `eventually`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cache, lru_cache
+from typing import Any
+
+from kubeproof.conformance.run.names import unknown_key, unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver import schema
+from kubeproof.impl.apiserver.cel import types
+from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parsed
+from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
+from kubeproof.impl.apiserver.cel.values import EvaluationError, type_of
+from kubeproof.impl.apiserver.strategy import Kind, Object
+
+ALWAYS, EVENTUALLY = "always", "eventually"
+FUNCTION = "objects"
+NAME = re.compile(r"[A-Za-z][\w-]*", re.ASCII)
+EXAMPLE = 'objects("pods").size() <= 3'
+OPTIONAL_FIELD = "; a field that is empty or 0 is absent: write has(a.b), or a.?b.orValue(0)"
+
+LineOf = Callable[..., int | None]
+"""Returns the line of the value under some keys."""
+
+
+@dataclass(frozen=True, slots=True)
+class Invariant:
+    """An expression that must be true in every state or, if it `is_eventual`, in every state at rest."""
+
+    name: str
+    expression: str
+    is_eventual: bool = False
+    file: str = ""
+    line: int | None = None
+    field: str = ""
+    kinds: tuple[Kind, ...] = ()
+    """The kinds that it reads, in the order of the expression. `resolved` finds them."""
+
+    def resolved(self, kinds: Iterable[Kind]) -> Invariant:
+        """Find the kinds that the expression names among these, and check its fields. Raises InvalidInput."""
+        known = [*kinds]
+        # The core group comes last, so that `events` means what it means to kubectl.
+        by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in _names(kind)}
+        found = {}
+        for name in _compiled(self.expression)[1]:
+            if name.lower() not in by_name:
+                raise self.invalid(f"{FUNCTION}(): {unknown_value(name, dict.fromkeys(kind.plural for kind in known))}")
+            found[name] = by_name[name.lower()]
+        if problem := _unknown_field(self.expression, found):
+            raise self.invalid(problem)
+        # Strategies have functions, which another process cannot receive.
+        return replace(self, kinds=tuple(Kind(*kind[:4], namespaced=kind.namespaced) for kind in found.values()))
+
+    def holds(self, objects: Callable[[Kind], Sequence[Object]]) -> bool:
+        """Evaluate the expression on the objects of each kind. Raises InvalidInput if it is neither true nor false."""
+        program, names = _compiled(self.expression)
+        variables = {_variable(name): [*objects(kind)] for name, kind in zip(names, self.kinds, strict=True)}
+        try:
+            value = program.evaluate(variables, Budget())
+        except EvaluationError as error:
+            raise self.invalid(f"the expression fails: {error}{OPTIONAL_FIELD * ('no such key' in str(error))}") from None
+        if not isinstance(value, bool):
+            raise self.invalid(f"expected true or false, got a value of type {type_of(value)}")
+        return value
+
+    def invalid(self, problem: str) -> InvalidInput:
+        """An error that names the place of the expression."""
+        return InvalidInput(self.file, self.line, f"{self.field or self.name}: {shortened(problem)}")
+
+
+def read_invariants(
+    value: Any, file: str, line_of: LineOf = lambda *_: None, *, field: str = "invariants", taken: Collection[str] = ()
+) -> tuple[Invariant, ...]:
+    """Read a map from names to expressions, or to {always: ...} or {eventually: ...}. Raises InvalidInput.
+
+    `field` is the place of the map in its file. Names that are `taken` are those of built-in properties.
+    """
+    if not isinstance(value, Mapping | None):
+        raise InvalidInput(file, line_of(), f"{field}: expected a map from names to expressions, such as small: {EXAMPLE}")
+    found = []
+    for name, given in (value or {}).items():
+        invariant = Invariant(name, "", False, file, line_of(name), f"{field}.{name}".lstrip("."))
+        if not (isinstance(name, str) and NAME.fullmatch(name)):
+            raise invariant.invalid("expected a name that starts with a letter and has only letters, digits, _ and -")
+        if name in taken:
+            raise invariant.invalid("expected another name: a built-in property has this one")
+        found.append(_with_expression(invariant, given, line_of))
+    return tuple(found)
+
+
+def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invariant:
+    if isinstance(given, Mapping):
+        if len(given) != 1:
+            raise invariant.invalid(f"expected either {ALWAYS} or {EVENTUALLY}, got {len(given)} fields")
+        [(when, given)] = given.items()
+        line, field = line_of(invariant.name, when), f"{invariant.field}.{when}"
+        invariant = replace(invariant, is_eventual=when == EVENTUALLY, line=line, field=field)
+        if when not in (ALWAYS, EVENTUALLY):
+            raise invariant.invalid(unknown_key(str(when), (ALWAYS, EVENTUALLY)))
+    if not (isinstance(given, str) and given.strip()):
+        raise invariant.invalid(f"expected an expression in CEL, such as {EXAMPLE}")
+    try:
+        program, _ = _compiled(given)
+    except CompileError as error:
+        raise invariant.invalid(str(error).partition("\n")[0].removeprefix("ERROR: <input>:")) from None
+    if program.type not in (types.BOOL, types.DYN):
+        raise invariant.invalid(f"expected an expression that is true or false, got one of type {program.type}")
+    return replace(invariant, expression=given)
+
+
+@lru_cache(256)
+def _compiled(expression: str) -> tuple[Program, tuple[str, ...]]:
+    """The program, for objects of any shape, and the kinds that it names. Raises CompileError."""
+    tree, names = _tree(expression)
+    return checked(LIBRARIES, tree, {_variable(name): types.list_of(types.DYN) for name in names}), names
+
+
+def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
+    """Parse an expression, and make a variable of each call of objects(). So all kinds are known before anything runs."""
+    tree, names = parsed(LIBRARIES, expression), {}
+    for node in tree.walk():
+        if (node.kind, node.name) == ("call", FUNCTION):
+            if len(node.parts) != 1 or not isinstance(name := node.parts[0].value, str):
+                raise CompileError(f'{FUNCTION}(): expected one kind in quotes, such as {FUNCTION}("pods")')
+            node.kind, node.name, node.parts = "variable", _variable(name), []
+            names[name] = True
+    return tree, tuple(names)
+
+
+def _variable(name: str) -> str:
+    return f'{FUNCTION}("{name}")'
+
+
+def _names(kind: Kind) -> Iterator[str]:
+    """The names by which kubectl knows a kind."""
+    for name in (kind.plural, kind.singular, *kind.short_names):
+        yield from (name, f"{name}.{kind.group}", f"{name}.{kind.version}.{kind.group}")
+
+
+def _unknown_field(expression: str, kinds: Mapping[str, Kind]) -> str | None:
+    """Find a field that its built-in kind lacks. Under has(), a misspelt one would be absent for ever, and nothing would fail."""
+    shapes = {name: _shape(schema.type_of(kind.api_version, kind.name)) for name, kind in kinds.items()}
+    try:
+        checked(LIBRARIES, _tree(expression)[0], {_variable(name): types.list_of(each) for name, each in shapes.items()})
+    except CompileError as error:
+        # Any other error comes from treating an object as a map, which works when the expression runs.
+        return str(error) if str(error).startswith("undefined field") else None
+    return None
+
+
+@cache
+def _shape(type_: schema.Type | None) -> types.Type:
+    """The fields of a type at any depth; their values may be anything. The schemas in definitions contain themselves."""
+    if type_ is None or type_.is_open or type_.name.endswith("JSONSchemaProps"):
+        return types.DYN
+    if type_.element is not None:
+        return types.map_of(types.STRING, _shape(type_.element)) if type_.is_map else types.list_of(_shape(type_.element))
+    fields = {name: _shape(field.type) for name, field in type_.fields.items()}
+    return types.object_of(type_.name, fields) if fields else types.DYN
