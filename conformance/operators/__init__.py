@@ -1,0 +1,1 @@
+"""`kubeproof operator`: tests an unmodified operator with crashes, stale caches and changes of leader."""

@@ -1,0 +1,106 @@
+"""What a test is made of: the operator with its cluster, the steps, and the faults. All are plain values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal, NamedTuple
+
+from kubeproof.conformance.serve.manifests import Manifest
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.node.stand_in import Rule
+
+Verb = Literal["create", "patch", "apply", "delete", "lose-pod", "lose-node"]
+Order = Literal["forward", "reverse"]
+"""The order in which the built-in controllers take their turns."""
+ORDERS: tuple[Order, ...] = ("forward", "reverse")
+
+FaultKind = Literal[
+    "kill-before", "kill-after", "reject", "lose-response", "lag", "pause", "hold", "expire", "down", "stale-restart"
+]
+AT_WRITES: tuple[FaultKind, ...] = ("kill-before", "kill-after", "reject", "lose-response", "lag", "pause")
+"""The faults that happen at a write of the operator. The others happen at a step."""
+ANY_NAME = "*"
+
+
+class Step(NamedTuple):
+    """Something that a user or the environment does.
+
+    `value` is the object, the merge patch, or for `delete` its apiVersion, kind and name. `lose-pod` needs only `metadata`,
+    with a name or with labels, of whose pods the first is lost. `lose-node` names a node, or with the kind Pod a pod on it.
+    """
+
+    verb: Verb
+    value: Object
+
+
+class Operator(NamedTuple):
+    """An operator, and what all its tests share.
+
+    `command` and `environment` may contain placeholders (environment.py). `service_account` is NAMESPACE/NAME; without one the
+    operator is the administrator. `images` say how containers behave. `directory` is where the command runs.
+    """
+
+    command: tuple[str, ...]
+    setup: tuple[Manifest, ...]
+    steps: tuple[Step, ...]
+    environment: Mapping[str, str] = {}
+    service_account: str | None = None
+    nodes: int = 3
+    images: tuple[Rule, ...] = ()
+    directory: str | None = None
+
+
+class Point(NamedTuple):
+    """A write of the operator that changes an object, named so that it is the same write in another run.
+
+    `step` is 0 before the first step. `resource` includes a subresource. `name` includes the namespace, and ends in * where the
+    API server has generated it; ANY_NAME matches all names. `number` counts such writes within the step, from 1.
+    """
+
+    step: int
+    verb: str
+    resource: str
+    name: str
+    number: int
+
+    def __str__(self) -> str:
+        return f"{self.step} {self.verb} {self.resource} {self.name} #{self.number}"
+
+
+class Fault(NamedTuple):
+    """A fault, and where it happens. Its text is a name that no other fault has.
+
+    Those of AT_WRITES have a `point`. `hold` (the watches of `resource` stand still), `expire` (all watches miss their events
+    and end with 410) and `down` (the operator does not run) last for `span` steps from `step` on. `stale-restart` follows
+    `step`: the API server has seen only the first `changes` of `resource`, not counting updates of the status, and
+    `with_status` also those that followed them.
+    """
+
+    kind: FaultKind
+    step: int
+    point: Point | None = None
+    resource: str = ""
+    span: int = 1
+    changes: int = 0
+    with_status: bool = False
+
+    def __str__(self) -> str:
+        if self.point:
+            return f"{self.kind} {self.point}"
+        steps = str(self.step) if self.span == 1 else f"{self.step}-{self.step + self.span - 1}"
+        version = f"@{self.changes}{'+' * self.with_status}" if self.kind == "stale-restart" else ""
+        return " ".join(filter(None, (self.kind, steps, self.resource, version)))
+
+
+class OperatorTest(NamedTuple):
+    """One run of the steps.
+
+    `seed` decides uids and generated names. A state that is not known to be the expected one counts as converged when nothing
+    has changed for `patience_s`. `startup` is that of an earlier record: the test begins as soon as the operator is that far.
+    """
+
+    faults: tuple[Fault, ...] = ()
+    order: Order = "forward"
+    seed: int = 0
+    patience_s: float = 5.0
+    startup: frozenset[str] = frozenset()

@@ -1,0 +1,127 @@
+"""What a test has observed, as plain values, and the questions that it asks while it runs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Literal, NamedTuple, Protocol
+
+from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
+from kubeproof.impl.apiserver.strategy import Object
+
+OPERATOR, USER = "operator", "user"
+"""Actors. The others are built-in components, named by their user agents."""
+
+
+class Key(NamedTuple):
+    """Identifies an object. `resource` is as kubectl has it: pods, statefulsets.apps."""
+
+    resource: str
+    namespace: str
+    name: str
+
+    def __str__(self) -> str:
+        return f"{self.resource} {self.namespace}/{self.name}" if self.namespace else f"{self.resource} {self.name}"
+
+
+State = Mapping[Key, Object | None]
+"""The objects that were written since the setup; None for one of the setup that is gone. They are shared: do not change them.
+
+Events, Leases, other locks of leader election and allocated addresses are neither in states nor in writes.
+"""
+
+
+class Write(NamedTuple):
+    """A change of an object. `old` is None for a creation, `new` is None when the object is gone.
+
+    Writes of the operator have the number of their `replica`, from 1, and the first of each request has a `point`.
+    `hits_newer_uid` marks the deletion of an object of which that replica has observed only a predecessor with the same name.
+    """
+
+    step: int
+    actor: str
+    verb: str
+    key: Key
+    old: Object | None
+    new: Object | None
+    replica: int = 0
+    point: Point | None = None
+    hits_newer_uid: bool = False
+
+
+class Entry(NamedTuple):
+    """Something that has happened after `position` writes.
+
+    It is a step of the plan, a fault, the start or end of a process, an error response to the operator, or a line of its log.
+    """
+
+    step: int
+    position: int
+    kind: Literal["step", "fault", "process", "error", "log"]
+    text: str
+    replica: int = 0
+
+
+class Denied(NamedTuple):
+    """A request that RBAC has denied to the operator. `resource` includes a subresource."""
+
+    verb: str
+    group: str
+    resource: str
+    namespace: str
+
+
+Reason = Literal["completed", "no-start", "exit", "no-convergence", "step-rejected", "invariant", "unexpected-state"]
+
+
+class Ending(NamedTuple):
+    """Why a test has ended, in which step, and one line for people. `invariants` has the names of the violated ones."""
+
+    reason: Reason
+    step: int
+    message: str = ""
+    invariants: tuple[str, ...] = ()
+
+
+class Record(NamedTuple):
+    """All that one test has observed."""
+
+    test: OperatorTest
+    ending: Ending
+    states: tuple[State | None, ...] = ()
+    """The converged state before the first step, and after each. None where a fault has joined a step with the next one."""
+    writes: tuple[Write, ...] = ()
+    timeline: tuple[Entry, ...] = ()
+    reached: tuple[int | None, ...] = ()
+    """For each fault the number of writes before it; None if it has not happened."""
+    denied: tuple[Denied, ...] = ()
+    startup: frozenset[str] = frozenset()
+    """What the operator had done before the first step: the resources that it watched, and whether it led."""
+    observed: frozenset[tuple[int, str]] = frozenset()
+    """Each step with the resources of which the operator got events in it."""
+    stale_lists: frozenset[str] = frozenset()
+    """The resources that it has listed with resourceVersion=0, which allows a stale response."""
+    elects_leader: bool = False
+    listeners: tuple[tuple[str, int], ...] = ()
+    """The addresses and ports on which it listened, if the test has no faults."""
+    fixed_ports: tuple[int, ...] = ()
+    """Those of these ports that every replica would take. Tests of such an operator cannot run at the same time."""
+    webhook_calls: int = 0
+    warnings: tuple[str, ...] = ()
+    """What the cluster has left out: webhooks that were not called, and fields that the reference only stores."""
+    longest_silence_s: float = 0.0
+    """The longest time for which the operator was idle before a write: its slowest timer that was observed."""
+    processor_s: float = 0.0
+    """The processor time of the harness and the operator together."""
+
+
+class Judge(Protocol):
+    """Is asked while a test runs."""
+
+    def violated(self, objects: Mapping[Key, Object], write: Write) -> Sequence[str]:
+        """The names of the invariants that do not hold for all objects of the cluster after a write. Any ends the test."""
+
+    def expects(self, step: int, state: State) -> bool | None:
+        """Whether a state is the expected one after a step; None if that is not known.
+
+        True ends the step at once. Otherwise the test waits for its patience, after which False ends it.
+        """
