@@ -137,9 +137,9 @@ def test_wrong_arguments(arguments: str, message: str) -> None:
     ("name", "text", "message"),
     [
         ("a.yaml", "", "got an empty file"),
-        ("a.yaml", "a: 1\nb: [", "expected JSON or YAML: line 3"),
-        ("a.yaml", "[1]", "expected a Kubernetes object"),
-        ("a.yaml", "{apiVersion: v1, kind: Pod}", "Pod: metadata.name: expected a name, got null"),
+        ("a.yaml", "a: 1\nb: [", "a.yaml:3: expected JSON or YAML"),
+        ("a.yaml", "[1]", "a.yaml:1: expected Kubernetes objects, got 1"),
+        ("a.yaml", "{apiVersion: v1, kind: Pod}", "Pod: metadata.name: expected a name, got nothing"),
         ("a.yaml", "{apiVersion: v1, kind: Pod, metadata: {name: a/status}}", "metadata.name: expected a name"),
         ("a.txt", "", "expected a folder with files"),
         ("kustomization.yaml", "", "kustomize build"),
@@ -157,7 +157,7 @@ def test_files_that_are_no_manifests(tmp_path: Path, name: str, text: str, messa
 )
 def test_objects_that_the_server_rejects(tmp_path: Path, text: str, message: str) -> None:
     (tmp_path / "a.yaml").write_text(text)
-    with pytest.raises(InvalidInput, match=f"a.yaml: {message}"), kubeproof.serve(tmp_path, nodes=0):
+    with pytest.raises(InvalidInput, match=rf"a.yaml:\d: {message}"), kubeproof.serve(tmp_path, nodes=0):
         pass
 
 

@@ -32,6 +32,10 @@ _PLAIN = re.compile(
 class NotYaml(ValueError):
     """A body that cannot be converted. The message is one line."""
 
+    def __init__(self, problem: str, line: int | None = None, *, is_syntax: bool = False) -> None:
+        super().__init__(f"line {line}: {problem}" if is_syntax and line else problem)
+        self.problem, self.line = problem, line
+
 
 def is_yaml(content_type: str) -> bool:
     """Whether a body of this type may be YAML. Patches for server-side apply are one of the types."""
@@ -45,15 +49,17 @@ def as_json(body: bytes) -> bytes:
 
 def documents(text: bytes) -> Iterator[str]:
     """Each document of a YAML file in JSON. Raises NotYaml."""
+    converter = _Converter(text)
     try:
-        yield from _Converter(text).documents()
+        yield from converter.documents()
     except yaml.MarkedYAMLError as error:
-        where = f"line {error.problem_mark.line + 1}: " if error.problem_mark else ""
-        raise NotYaml(f"{where}{error.problem}") from None
+        raise NotYaml(str(error.problem), error.problem_mark.line + 1 if error.problem_mark else None, is_syntax=True) from None
     except RecursionError:
         raise NotYaml("nested too deeply") from None
-    except (yaml.YAMLError, ValueError) as error:
+    except yaml.YAMLError as error:
         raise NotYaml(" ".join(str(error).split())) from None
+    except ValueError as error:
+        raise NotYaml(" ".join(str(error).split()), converter.line + 1) from None
 
 
 def _is_json(body: bytes) -> bool:
@@ -71,7 +77,8 @@ class _Converter:
     def __init__(self, body: bytes) -> None:
         self._events: Iterator[Any] = yaml.parse(body, _LOADER)
         self._anchors: dict[str, str] = {}
-        self._aliased = self._line = 0
+        self._scalars: dict[tuple[str, bool, str | None], str] = {}
+        self._aliased = self.line = 0
 
     def documents(self) -> Iterator[str]:
         """Each document that is not empty."""
@@ -84,7 +91,8 @@ class _Converter:
         if isinstance(event, yaml.AliasEvent):
             return self._alias(event.anchor or "")
         if isinstance(event, yaml.ScalarEvent):
-            text = json.dumps(_scalar(event), allow_nan=False)
+            key = event.value, event.implicit[1], event.tag  # A dump of a cluster repeats few scalars very often.
+            text = self._scalars.get(key) or self._scalars.setdefault(key, json.dumps(_scalar(event), allow_nan=False))
         elif isinstance(event, yaml.SequenceStartEvent):
             text = f"[{','.join(self._items(yaml.SequenceEndEvent))}]"
         else:
@@ -116,8 +124,8 @@ class _Converter:
             key = self._value(event)
             if key[0] in "[{":
                 raise ValueError("expected a text as key")
-            breaks = "\n" * (event.start_mark.line - self._line) if event.start_mark and not is_merge else ""
-            self._line += len(breaks)
+            breaks = "\n" * (event.start_mark.line - self.line) if event.start_mark and not is_merge else ""
+            self.line += len(breaks)
             value = self._value(next(self._events))
             if is_merge:
                 merged.append(value)

@@ -1,0 +1,66 @@
+"""Violations that a user knows and accepts, by an annotation or in the configuration. Each needs a reason."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from difflib import get_close_matches
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import shown
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+
+ANNOTATION = "kubeproof.io/accept"
+LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
+
+
+class Acceptance(NamedTuple):
+    """Accepts that a property is violated. Parts that are None match everything."""
+
+    property: str
+    reason: str
+    event: str | None = None
+    kind: str | None = None
+    namespace: str | None = None
+    name: str | None = None
+    file: str = ""
+    line: int | None = None
+    field: str = ANNOTATION
+
+    def covers(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
+        """Whether it accepts a violation that concerns these objects."""
+        wanted = self.kind and self.kind.lower(), self.namespace, self.name
+        objects = [(kind.lower(), namespace, name) for kind, namespace, name in refs]
+        is_meant = any(all(part in (None, own) for part, own in zip(wanted, each, strict=True)) for each in objects)
+        return self.property == property_ and self.event in (None, event) and (is_meant or not any(wanted))
+
+    def invalid(self, problem: str) -> InvalidInput:
+        """An error that names its place."""
+        return InvalidInput(self.file, self.line, f"{self.field}: {problem}")
+
+
+def annotated(found: Found) -> Iterator[Acceptance]:
+    """What the annotation of an object accepts, a line for each violation. Raises InvalidInput.
+
+    Many charts only let their users annotate the pods, so the annotation may also be in the template.
+    """
+    # Controllers copy annotations to what they create.
+    if found.origin is None or found.value["metadata"].get("ownerReferences"):
+        return
+    for keys, value in ((), found.value), (("spec", "template"), template_of(found.value) or {}):
+        for name, text in value.get("metadata", {}).get("annotations", {}).items():
+            if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
+                continue
+            line = found.origin.line_of(*keys, "metadata", "annotations", name)
+            place = Acceptance("", "", None, *found.ref, found.origin.file, line, f"{found.ref}: {name}")
+            if name != ANNOTATION:
+                raise place.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
+            yield from (_acceptance(place, each) for each in re.split(r"\s*\n\s*", text.strip()))
+
+
+def _acceptance(place: Acceptance, text: str) -> Acceptance:
+    if not (found := LINE.fullmatch(text.strip())):
+        raise place.invalid(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {shown(text)}")
+    return place._replace(property=found[1], event=found[2], reason=found[3])
