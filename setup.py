@@ -6,13 +6,14 @@ from pathlib import Path
 from setuptools import find_packages, setup
 
 folders = find_packages(include=["models*", "impl*", "conformance*"])
+traces = [".".join(("kubeproof", *path.parts)) for path in Path("traces").glob("**") if path.is_dir()]
 setup(
     script_name="setup.py",  # which is left out of the package, though it lies in its folder
-    packages=["kubeproof", *(f"kubeproof.{name}" for name in folders), "kubeproof.traces"],
+    packages=["kubeproof", *(f"kubeproof.{name}" for name in folders), *traces],
     package_dir={"kubeproof": "."},
     package_data={
         "kubeproof": ["py.typed"],
-        "kubeproof.traces": ["*"],
+        **{name: ["*.*"] for name in traces},
         "kubeproof.models": ["hints/*.json"],
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from hashlib import sha256
+from itertools import groupby
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.catalogue import simulation_of
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
@@ -29,6 +32,22 @@ from kubeproof.conformance.workers.processes import processes
 from kubeproof.models.catalogue import NAMES
 
 PACKAGE = Path(__file__).parents[2]
+REAL = PACKAGE / "traces/real"
+"""It has a folder of recordings for each real component."""
+SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
+    "cluster, all faults": ("cluster", {"nodes": 5, "faults": ["all"]}),
+    "cluster, stale caches": (
+        "cluster",
+        {"nodes": 5, "faults": ["restart", "late_server", "late_events"], "workload": ["agents", "tuned", "ownership"]},
+    ),
+    "cluster, concurrent clients": (
+        "cluster",
+        {"nodes": 5, "faults": ["partition", "pause", "slow_disk"], "workload": ["scripts", "quotas"]},
+    ),
+    "etcd, all faults": ("etcd", {"faults": ["all"]}),
+    "etcd, five members": ("etcd", {"nodes": 5, "seed": 2, "faults": ["all", "leader_pause"]}),
+}
+"""Simulations of whole systems by name, each with its subject and options."""
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
@@ -53,8 +72,10 @@ def parts(seeds: int, limits: Callable[[], Limits], executor: Executor | None = 
     yield from recorded_runs(PACKAGE / "traces", limits)
     yield from proven_specifications(limits, executor)
     yield from interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
+    yield from real_recordings(REAL, limits, executor)
     yield from explored_scenarios(limits, executor)
     yield simulated_seeds(seeds, limits, executor)
+    yield from map(Ahead("simulation", simulated_system, [*SIMULATED], limits, executor), SIMULATED)
 
 
 def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
@@ -88,6 +109,32 @@ def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
     seconds = time.perf_counter() - begun
     return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, _details(seen, "events"))
+
+
+def recordings(folder: Path) -> list[Path]:
+    """Return the recordings of all real components."""
+    return sorted(folder.glob("*/*.gz"))
+
+
+def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+    """Replay the recordings of each real component on the reference. A component has one result, and each failure another."""
+    paths = recordings(folder)
+    if not paths:
+        yield Result("traces/real", "check", Verdict.INVALID, message="no recordings of real components were found")
+        return
+    # A worker gets the path within the package, which may be installed elsewhere on its machine.
+    names = [str(path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path) for path in paths]
+    replayed = Ahead("check", _replayed, names, limits, executor)
+    for component, its_names in groupby(names, lambda name: Path(name).parent):
+        results = [*map(replayed, its_names)]
+        failures = [result for result in results if result.verdict is not Verdict.HOLDS]
+        message, seconds = f"the reference agrees with {len(results)} recordings", sum(result.seconds for result in results)
+        details = {"recordings": len(results), **_properties(results)}
+        yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
+
+
+def _replayed(name: str, limits: Limits) -> Result:
+    return replace(check_file(str(PACKAGE / name), None, limits), subject=name)
 
 
 def interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
@@ -140,17 +187,26 @@ def _details(result: Result, *figures: str) -> dict[str, object]:
 def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:
     """Simulate clusters of varied size, options and faults, checked while they run. The first violation is the result."""
     begun = time.perf_counter()
-    events = 0
-    properties: dict[str, str] = {}
-    lacking: dict[str, str] = {}
     numbers = [str(seed) for seed in range(1, seeds + 1)]
     simulated = Ahead("simulation", lambda seed, its_limits: simulate_varied(int(seed), its_limits), numbers, limits, executor)
+    results = []
     for result in map(simulated, numbers):
         if result.verdict is not Verdict.HOLDS:
             return result
-        events += int(str(result.details["events"]))
-        properties |= checked(result)
-        lacking |= unchecked(result)
-    not_judged = {name: why for name, why in lacking.items() if name not in properties}
-    details = {"seeds": seeds, "events": events, "properties": properties, "not_judged": not_judged}
+        results.append(result)
+    details = {"seeds": seeds, "events": sum(int(str(result.details["events"])) for result in results), **_properties(results)}
     return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - begun, details)
+
+
+def simulated_system(name: str, limits: Limits) -> Result:
+    """Run one of SIMULATED."""
+    subject, options = SIMULATED[name]
+    result: Result = simulation_of(subject).simulate(subject, **options, limits=limits)
+    return replace(result, subject=name)
+
+
+def _properties(results: Sequence[Result]) -> dict[str, object]:
+    """The details that say which properties any of these results has checked, and which none has."""
+    properties = {name: verdict for result in results for name, verdict in checked(result).items()}
+    not_judged = {name: why for result in results for name, why in unchecked(result).items() if name not in properties}
+    return {"properties": properties, "not_judged": not_judged}

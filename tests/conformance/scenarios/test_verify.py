@@ -1,0 +1,35 @@
+"""`kubeproof verify --shipped` notices when the reference disagrees with a recording of a real component."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios.verify import REAL, real_recordings, recordings
+from kubeproof.conformance.workers.processes import processes
+from kubeproof.impl.store import transactions
+
+
+def verdicts(folder: Path) -> list[tuple[str, Verdict]]:
+    return [(Path(result.subject).name, result.verdict) for result in real_recordings(folder, Limits, processes(1))]
+
+
+def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "etcd").mkdir()
+    shutil.copy(REAL / "etcd/a04-txn.ndjson.gz", tmp_path / "etcd")
+    assert verdicts(tmp_path) == [("etcd", Verdict.HOLDS)]
+    monkeypatch.setattr(transactions, "_holds", lambda *_: True)
+    assert verdicts(tmp_path) == [("a04-txn.ndjson.gz", Verdict.VIOLATED)]
+
+
+def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
+    assert verdicts(tmp_path) == [("real", Verdict.INVALID)]
+
+
+def test_each_component_has_recordings_and_they_stay_small() -> None:
+    assert {path.parent.name for path in recordings(REAL)} == {"apiserver", "controllers", "etcd", "scheduler"}
+    assert sum(path.stat().st_size for path in recordings(REAL)) < 5_000_000
