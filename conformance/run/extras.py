@@ -6,7 +6,7 @@ EXTRAS = {
     "report": ("jinja2",),
     "scale": ("ray",),
     "second-opinion": ("cvc5",),
-    "server": ("cryptography", "grpcio", "httptools", "uvicorn"),
+    "server": ("cryptography", "grpcio", "httptools", "psutil", "uvicorn"),
 }
 
 
