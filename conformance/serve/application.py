@@ -43,8 +43,10 @@ class Answers(Protocol):
 class Application:
     """Passes requests to a handler, and sends the events of watches as they happen."""
 
-    def __init__(self, handler: Answers, token: str, streams: PodStreams | None = None) -> None:
-        self._handler, self._streams = handler, streams
+    def __init__(
+        self, handler: Answers, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note
+    ) -> None:
+        self._handler, self._streams, self._warn = handler, streams, warn
         self._authorization = f"Bearer {token}".encode()
         self._open: set[asyncio.Event] = set()
         """One for each watch. It is set when there is something to do for the watch."""
@@ -92,7 +94,7 @@ class Application:
         for warning in warnings:
             if warning.startswith(unimplemented.PREFIX) and warning.isprintable() and warning not in self._noted:
                 self._noted.add(warning)
-                note(f"warning: {warning}")
+                self._warn(f"warning: {warning}")
 
     async def _send_events(self, number: int, watch: OpenWatch, seconds: int, receive: Receive, send: Send) -> None:
         """Send the events of a watch until its time is over, the client has gone, or the server stops."""

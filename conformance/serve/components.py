@@ -14,6 +14,7 @@ from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
 from kubeproof.impl.node import Kubelet
+from kubeproof.impl.node.machine import Machine
 from kubeproof.impl.node.stand_in import Rule, StandIn
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 
@@ -23,24 +24,28 @@ GARBAGE_THRESHOLDS = 100_000, 20, 100
 
 
 def control_plane(
-    nodes: int,
+    nodes: int | Sequence[Machine],
     random: Random,
     configuration: Configuration = DEFAULT,
     without: Collection[str] = (),
     root_ca: str = CONTROLLER_OPTIONS.root_ca,
     rules: Sequence[Rule] = (),
+    *,
+    is_reversed: bool = False,
 ) -> tuple[Start, ...]:
     """The controllers, the scheduler, a kubelet for each node, and a cloud in which the nodes are instances.
 
     Components that run elsewhere are left out by their names, which are those of their leases. `root_ca` has the certificates
-    with which pods verify the API server. `rules` say how the containers of some images behave.
+    with which pods verify the API server. `rules` say how the containers of some images behave. With `is_reversed`,
+    components and controllers take their turns in the opposite order.
     """
-    found = machines(nodes)
+    found = machines(nodes) if isinstance(nodes, int) else nodes
     for machine in found:
         machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
-    masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True)
-    return (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))
+    masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed)
+    starts = (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))
+    return starts[::-1] if is_reversed else starts
 
 
 class Components:
@@ -85,10 +90,14 @@ class Components:
                 for _ in self.sync():
                     await asyncio.sleep(0)
 
+    def next_time(self) -> float | None:
+        """When there is something to do although nothing changes, or None."""
+        return min((time for each in self._processes if (time := each.next_time()) is not None), default=None)
+
     def _idle_s(self) -> float:
         """How long there is nothing to do if nothing changes."""
-        times = [time for each in self._processes if (time := each.next_time()) is not None]
-        return max(0.0, min(times) - self._now()) if times else PERIOD_S
+        time = self.next_time()
+        return PERIOD_S if time is None else max(0.0, time - self._now())
 
     def _work(self, process: Running) -> Iterator[None]:
         """Run a component. An error in one does not end the others (client-go, HandleCrash)."""

@@ -67,12 +67,21 @@ def certificate(address: str, now: datetime) -> Certificate:
     )
 
 
-def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, token: str) -> None:
+def write_certificate(identity: Certificate, folder: Path) -> tuple[Path, Path]:
+    """Write a certificate and its key under the names that they have in a Secret. Returns both paths."""
+    certificate_file, key_file = folder / "tls.crt", folder / "tls.key"
+    certificate_file.write_bytes(identity.certificate)
+    key_file.write_bytes(identity.key)
+    return certificate_file, key_file
+
+
+def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, token: str, namespace: str = "") -> None:
     """Write the file that kubectl reads: a context for each server, the first of which is the current one. Raises InvalidInput.
 
     A kubeconfig that others have written may have the only key to a cluster: it is not replaced.
     """
     data = b64encode(authority).decode()
+    context = {"user": "admin"} | ({"namespace": namespace} if namespace else {})
     content = {
         "apiVersion": "v1",
         "kind": "Config",
@@ -80,7 +89,7 @@ def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, toke
             {"name": name, "cluster": {"server": url, "certificate-authority-data": data}} for name, url in urls.items()
         ],
         "users": [{"name": "admin", "user": {"token": token}}],
-        "contexts": [{"name": name, "context": {"cluster": name, "user": "admin"}} for name in urls],
+        "contexts": [{"name": name, "context": {"cluster": name, **context}} for name in urls],
         "current-context": next(iter(urls)),
     }
     try:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from functools import cached_property
 from itertools import count
 from typing import TYPE_CHECKING, Any
@@ -33,6 +34,11 @@ LATE_S = 3
 LATE_LOOKS = 30
 REQUEST_S = 34
 """Longest time of a request that waits for webhooks (apiserver, pkg/endpoints/handlers/rest.go)."""
+
+
+def present() -> str:
+    """The present time as metadata shows it."""
+    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 class Clock:
@@ -75,11 +81,16 @@ class Handler:
         self._has_failed = asyncio.Event()
 
     @cached_property
-    def _webhooks(self) -> WebhookClient:
-        """It needs the extra `server`, which a cluster without HTTP does not."""
+    def webhooks(self) -> WebhookClient:
+        """The client that calls webhooks. It needs the extra `server`, which a cluster without HTTP does not."""
         from kubeproof.conformance.serve.webhook_client import WebhookClient
 
         return WebhookClient(self._destinations)
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether a request or a watch waits for a webhook."""
+        return bool(self._waiting)
 
     def handle(self, request: Request) -> tuple[int, Response]:
         """Answer a request at once, without webhooks. Returns its number, too, by which a Run connects what belongs together."""
@@ -123,7 +134,7 @@ class Handler:
         end = asyncio.get_running_loop().time() + REQUEST_S
         try:
             while True:
-                results = await self._webhooks.results(calls, end)
+                results = await self.webhooks.results(calls, end)
                 if self._failure is None:
                     with self._writing():
                         self._recording.results(number, calls, results)

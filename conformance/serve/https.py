@@ -15,7 +15,7 @@ from typing import Any, Protocol
 import uvicorn
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import Certificate
+from kubeproof.conformance.serve.credentials import Certificate, write_certificate
 from kubeproof.conformance.serve.notes import LOGGING
 from kubeproof.conformance.serve.protocol import Protocol as JoiningProtocol
 
@@ -46,28 +46,34 @@ def serve_https(
     until: Event | None = None,
 ) -> None:
     """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set. Files go to the folder."""
-    certificate_file, key_file = folder / "certificate.pem", folder / "key.pem"
-    certificate_file.write_bytes(identity.certificate)
-    key_file.write_bytes(identity.key)
-    config = uvicorn.Config(
+    certificate_file, key_file = write_certificate(identity, folder)
+    config = configuration(
         application,
-        http=JoiningProtocol,
-        proxy_headers=False,
-        ws="none",
-        lifespan="off",
         log_config=None if until else LOGGING,  # the logging of a process that we are a guest in stays as it is
-        log_level="error",
-        access_log=False,
-        server_header=False,
         ssl_certfile=certificate_file,
         ssl_keyfile=str(key_file),
-        timeout_keep_alive=IDLE_S,
-        timeout_graceful_shutdown=CLOSING_S,
     )
     server = _Server(config, ready, application.stop, beside, until)
     server.run([*listeners])
     if server.error:
         raise server.error
+
+
+def configuration(application: Callable[..., Any], **options: Any) -> uvicorn.Config:
+    """How uvicorn serves an application, with further options of its own."""
+    return uvicorn.Config(
+        application,
+        http=JoiningProtocol,
+        proxy_headers=False,
+        ws="none",
+        lifespan="off",
+        log_level="error",
+        access_log=False,
+        server_header=False,
+        timeout_keep_alive=IDLE_S,
+        timeout_graceful_shutdown=CLOSING_S,
+        **options,
+    )
 
 
 def listen(address: str, port: int) -> socket.socket:

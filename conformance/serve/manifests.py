@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.inputs import files
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import Manifest
 from kubeproof.impl.apiserver.messages import Request, Response
 
-__all__ = ["Manifest", "apply", "read_manifests"]
+__all__ = ["Manifest", "apply", "message_of", "path_of", "read_manifests"]
 
 FIRST = ("Namespace", "CustomResourceDefinition", "PriorityClass", "RuntimeClass", "ServiceAccount")
 """Other objects are rejected until these exist."""
@@ -28,14 +28,18 @@ def read_manifests(paths: Iterable[str]) -> list[Manifest]:
     return sorted(map(_addressed, files.read_manifests(paths, Limits(), is_recursive=False)), key=_rank)
 
 
-def apply(manifest: Manifest, handle: Handle) -> None:
+def apply(manifest: Manifest, handle: Handle, warn: Callable[[str], None] = note) -> None:
     """Create or update an object. Raises InvalidInput if the server rejects it."""
-    response = handle(Request("PATCH", _path(manifest, handle), QUERY, HEADERS, json.dumps(manifest.value).encode()))
+    response = handle(Request("PATCH", path_of(manifest, handle), QUERY, HEADERS, json.dumps(manifest.value).encode()))
     if response.code >= 300:
-        message = response.body.get("message") if isinstance(response.body, dict) else response.body
-        raise manifest.invalid(" ".join(str(message).split()))
+        raise manifest.invalid(message_of(response))
     for warning in response.warnings:
-        note(f"{manifest.origin}: {manifest}: {warning}")
+        warn(f"{manifest.origin}: {manifest}: {warning}")
+
+
+def message_of(response: Response) -> str:
+    """The message of an error response, in one line."""
+    return " ".join(str(response.body.get("message") if isinstance(response.body, dict) else response.body).split())
 
 
 def _addressed(manifest: Manifest) -> Manifest:
@@ -54,8 +58,8 @@ def _rank(manifest: Manifest) -> int:
     return FIRST.index(kind) if kind in FIRST else len(FIRST) + (kind in LAST)
 
 
-def _path(manifest: Manifest, handle: Handle) -> str:
-    """The path of an object, by the discovery of the server."""
+def path_of(manifest: Manifest, handle: Handle) -> str:
+    """The path of an object, by the discovery of the server. Raises InvalidInput."""
     version, kind, metadata = (manifest.value[name] for name in ("apiVersion", "kind", "metadata"))
     root = f"/apis/{version}" if "/" in version else f"/api/{version}"
     discovered = handle(Request("GET", root, {}, HEADERS)).body

@@ -15,9 +15,11 @@ from kubeproof.impl.client.process import Handle, Requests, Running, Start
 class Pausing:
     """A process that is paused while a request of its work waits for webhooks. Its informers do not wait for any."""
 
-    def __init__(self, start: Start, handler: Handler, handle: Handle, notify: Callable[[], None]) -> None:
+    def __init__(
+        self, start: Start, handler: Handler, handle: Handle, notify: Callable[[], None], warn: Callable[[str], None] = note
+    ) -> None:
         self._process: Running = start(handle, notify)
-        self._handler, self._notify = handler, notify
+        self._handler, self._notify, self._warn = handler, notify, warn
         self._paused: tuple[Requests, asyncio.Future[Response]] | None = None
         self._noted: set[str] = set()
         self.user_agent = self._process.user_agent
@@ -56,7 +58,7 @@ class Pausing:
         for warning in response.warnings:
             if warning.startswith(SKIPPED) and warning not in self._noted:
                 self._noted.add(warning)
-                note(f"warning for {self.user_agent}: {warning}")
+                self._warn(f"warning for {self.user_agent}: {warning}")
 
     def next_time(self) -> float | None:
         """When there is something to do although nothing changes, or None."""

@@ -20,7 +20,7 @@ from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
 from kubeproof.conformance.serve.credentials import NAME, certificate, write_kubeconfig
 from kubeproof.conformance.serve.destinations import Destinations
-from kubeproof.conformance.serve.handler import Clock, Handler
+from kubeproof.conformance.serve.handler import Clock, Handler, present
 from kubeproof.conformance.serve.https import listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.manifests import Manifest, apply
@@ -76,7 +76,7 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         if journal:
             stack.callback(journal.close)
         store = journal.store if journal else Server.alone()
-        clock, seed = Clock(_now), randbits(SEED_BITS)
+        clock, seed = Clock(present), randbits(SEED_BITS)
         output = stack.enter_context(open_run(options.out))
         token = token_urlsafe(32)
         access = Access(options.authorization, digest(token))
@@ -106,10 +106,6 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
 
         application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
         serve_https(application, [listener], identity, folder, lambda: ready(url, kubeconfig), beside, until)
-
-
-def _now() -> str:
-    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _nothing() -> None:

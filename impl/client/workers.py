@@ -131,6 +131,10 @@ class Workers:
         """When there is something to do although nothing changes, or None."""
         return min((time for each in self._workers if (time := each.queue.next_time()) is not None), default=None)
 
+    def timers(self) -> Iterator[tuple[str, float]]:
+        """The name of each controller that has something to do although nothing changes, and when."""
+        return ((each.controller.name, time) for each in self._workers if (time := each.queue.next_time()) is not None)
+
     # ---- state
 
     def export(self, now: float) -> WorkersState:

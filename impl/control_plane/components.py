@@ -60,10 +60,12 @@ def master(
     *,
     is_complete: bool = False,
     has_rbac: bool = False,
+    is_reversed: bool = False,
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
     A complete master also has what simulated and explored clusters leave out: a provisioner, further controllers, and Events.
+    With `is_reversed`, the controllers of each manager take their turns in the opposite order.
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
     of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers)
@@ -71,6 +73,8 @@ def master(
         of_cluster += (ROLE_AGGREGATION,)
     if is_complete:
         in_cloud += provisioner(cloud)
+    if is_reversed:
+        of_cluster, in_cloud = of_cluster[::-1], in_cloud[::-1]
     return (
         Master("kube-controller-manager", partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
         Master(USER_AGENT, partial(ControllerManager, in_cloud, user_agent=USER_AGENT, bugs=bugs.client, patience=patience)),

@@ -151,3 +151,8 @@ class Kubelet:
     def next_time(self) -> float | None:
         """When there is something to do although nothing changes, or None."""
         return self._manager.next_time() if self._manager else None
+
+    def timers(self) -> Iterator[tuple[str, float]]:
+        """The name of each of its controllers that has something to do although nothing changes, and when."""
+        if self._manager:
+            yield from self._manager.workers.timers()
