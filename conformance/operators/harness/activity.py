@@ -1,0 +1,89 @@
+"""Tells whether processes are idle. A thread that waits for a processor is not, so the answer does not depend on the load."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Hashable
+from contextlib import suppress
+from functools import cache
+from typing import Protocol
+
+import psutil
+
+SAMPLE_S = 0.02
+
+
+class Probe(Protocol):
+    """Processes were idle at one moment if `are_asleep` holds between two equal results of `progress`, `interval_s` apart."""
+
+    def progress(self, pids: Collection[int]) -> Hashable:
+        """A value that changes whenever one of their threads has run."""
+
+    def are_asleep(self, pids: Collection[int]) -> bool:
+        """Whether none of their threads runs, or waits for a processor or a disk."""
+
+    def interval_s(self) -> float:
+        """How long to wait between both looks."""
+
+
+class ThreadProbe:
+    """Reads the scheduler's state of each thread from Linux's /proc, which psutil does not offer."""
+
+    def progress(self, pids: Collection[int]) -> Hashable:
+        """The processor time and the time slices of each thread."""
+        return tuple(_read(f"{thread}/schedstat") for thread in _threads(pids))
+
+    def are_asleep(self, pids: Collection[int]) -> bool:
+        """The state follows the name of the program, which may contain parentheses."""
+        return all(_read(f"{thread}/stat").rpartition(b")")[2][1:2] not in (b"R", b"D") for thread in _threads(pids))
+
+    def interval_s(self) -> float:
+        """The states are exact, so there is no need to wait."""
+        return 0
+
+
+class SamplingProbe:
+    """Where the states of threads are hidden, as on macOS, a process is idle if it has not run for a while."""
+
+    def progress(self, pids: Collection[int]) -> Hashable:
+        """The processor time and the context switches of each process."""
+        found = []
+        for pid in pids:
+            with suppress(psutil.Error):
+                process = psutil.Process(pid)
+                found.append((process.cpu_times()[:2], process.num_ctx_switches()))
+        return tuple(found)
+
+    def are_asleep(self, pids: Collection[int]) -> bool:  # noqa: ARG002
+        """macOS reports every live process as running."""
+        return True
+
+    def interval_s(self) -> float:
+        """Several time slices, and more when threads queue for the processors."""
+        return SAMPLE_S * max(1.0, psutil.getloadavg()[0] / (psutil.cpu_count() or 1))
+
+
+@cache
+def probe() -> Probe:
+    """The best probe for this system. Kernels without the scheduler's statistics have no file, or zeros in it."""
+    return ThreadProbe() if _read("/proc/self/schedstat").strip(b"0 \n") else SamplingProbe()
+
+
+def _threads(pids: Collection[int]) -> list[str]:
+    found: list[str] = []
+    for pid in pids:
+        with suppress(OSError):
+            found += [f"/proc/{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]
+    return found
+
+
+def _read(path: str) -> bytes:
+    """The content of a small file; nothing if its thread has ended."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            return os.read(descriptor, 512)
+        finally:
+            os.close(descriptor)
+    except OSError:
+        return b""

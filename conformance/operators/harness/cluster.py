@@ -1,0 +1,210 @@
+"""The cluster of `serve` for one test: it starts from a snapshot, records each write, and its components' clock jumps."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
+from random import Random
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.inputs import Operator, Order
+from kubeproof.conformance.operators.harness.record import USER, Key, State, Write
+from kubeproof.conformance.operators.harness.store import LEADER, LEASES, ORIGIN, Change, ObservedStore, Origin, content
+from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.handler import Clock, Handler, present
+from kubeproof.conformance.serve.pausing import Pausing
+from kubeproof.conformance.serve.recording import Recording
+from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.impl.apiserver.access import Access
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.authorization.request_info import attributes_of
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.users import ADMIN
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Handle, Running, Start
+from kubeproof.impl.client.requests import Resource, merge
+from kubeproof.impl.client.times import micro_timestamp, timestamp
+from kubeproof.impl.control_plane.components import machines
+from kubeproof.impl.node import Kubelet
+from kubeproof.impl.store.backend import Committed
+from kubeproof.impl.store.requests import PutRequest
+
+PERIODIC = frozenset(
+    {
+        "node",
+        "node-controller",
+        "pod-garbage-collector",
+        "cloud-node-controller",
+        "route-controller",
+        "resourcequota-controller",
+        "cronjob-controller",
+        "horizontal-pod-autoscaler",
+    }
+)
+"""The controllers whose timers never end. The clock does not jump for their sake."""
+HORIZON_S = 360
+"""Timers up to so long after the start of a step fire within it: grace periods, probes and the default tolerations."""
+FOLLOW_UP_S = 15
+"""And those up to so long after the last write from outside. It covers the scheduler's longest backoff of 10 s."""
+
+REVISIONS_SKIPPED_MAX = 31
+"""The seed shifts all resourceVersions, so that copies of them differ between tests without faults, too."""
+
+
+class Snapshot(NamedTuple):
+    """The content of the store after the setup, and the time of the components then."""
+
+    content: Committed | None = None
+    now: float = 0.0
+
+
+class _Handler(Handler):
+    """Attributes the requests of built-in components to them."""
+
+    def begin(self, request: Request) -> tuple[int, Response | asyncio.Task[Response]]:
+        token = ORIGIN.set(ORIGIN.get() or Origin(request.headers.get("user-agent", ""), attributes_of(request, ADMIN).verb))
+        try:
+            return super().begin(request)
+        finally:
+            ORIGIN.reset(token)
+
+
+class Cluster:
+    """The API server's timestamps follow real time, as the operator's do. The time of the components passes only by `jump`."""
+
+    def __init__(self, operator: Operator, snapshot: Snapshot, root_ca: str, order: Order = "forward", seed: int = 0) -> None:
+        self.step = 0
+        self.writes: list[Write] = []
+        self.locks: dict[Key, Object] = {}
+        self.versions: list[int] = []
+        """The revision of the store after each write."""
+        self.now = max(time.time(), snapshot.now)
+        self._horizon = self._awake_until = self._follow_up = self.now
+        self._store = ObservedStore(snapshot.content)
+        for _ in range(seed % REVISIONS_SKIPPED_MAX):
+            self._store.do(PutRequest(b"skipped"), 0)
+        self.objects = {each.key: each.value for each in self._store.objects() if not each.is_lock}
+        self._base = dict(self.objects)
+        self._store.observe = self._observe
+        clock = Clock(present)
+        access, start = Access("RBAC"), run_events.Options(seed=seed, time=clock.time, revision=self.revision)
+        # A snapshot has the uids of one generator, which no test may draw again.
+        self.server = Alone(clock, Random(f"{seed} {self.revision}"), self._store, libraries=LIBRARIES, access=access)
+        self.handler = _Handler(self.server, clock, lambda: None, Recording(None, start))
+        self.machines = machines(operator.nodes)
+        self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
+        # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
+        starts = control_plane(self.machines, Random(0), root_ca=root_ca, rules=operator.images, is_reversed=order == "reverse")
+        self.components = Components([partial(self._started, each) for each in starts], self.handler, lambda: self.now)
+
+    @property
+    def revision(self) -> int:
+        """The newest resourceVersion."""
+        return self._store.store.revision
+
+    def read(self, request: Request) -> Response:
+        """The response to a request of the administrator, without webhooks."""
+        return self.handler.handle(request)[1]
+
+    def begin(self, request: Request, origin: Origin) -> tuple[int, Response | asyncio.Task[Response]]:
+        """Begin with a request from outside. If it waits for a webhook, a task has the response."""
+        token = ORIGIN.set(origin)
+        try:
+            return self.handler.begin(request)
+        finally:
+            ORIGIN.reset(token)
+
+    def converge(self) -> None:
+        """Run the components until they are done, and take the result as the state from which the test begins."""
+        self.begin_step(0)
+        for _ in self.components.sync():
+            pass
+        while self.jump():
+            for _ in self.components.sync():
+                pass
+        self._base, self.writes, self.versions = dict(self.objects), [], []
+        self.begin_step(0)
+
+    def snapshot(self) -> Snapshot:
+        """What another cluster can start from."""
+        return Snapshot(self._store.backend.written(), self.now)
+
+    def state(self) -> State:
+        """The objects that differ from those at the beginning."""
+        pairs = ((key, self._base.get(key), self.objects.get(key)) for key in sorted({each.key for each in self.writes}))
+        return {key: new for key, old, new in pairs if (old and content(old)) != (new and content(new))}
+
+    def release_locks(self, keys: set[Key]) -> None:
+        """Let locks expire, so that the next candidate takes them at its first attempt instead of 15 s later."""
+        long_ago = time.time() - 3600
+        for key in sorted(keys & self.locks.keys()):
+            if key.resource == LEASES:
+                resource = Resource("/apis/coordination.k8s.io/v1", "leases")
+                change: Object = {"spec": {"holderIdentity": "", "renewTime": micro_timestamp(long_ago)}}
+            else:
+                resource, text = Resource("/api/v1", key.resource), self.locks[key]["metadata"]["annotations"][LEADER]
+                record = _record(text) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
+                change = {"metadata": {"annotations": {LEADER: json.dumps(record)}}}
+            self.read(merge(resource.path(key.namespace, key.name), change))
+
+    # ---- time
+
+    def begin_step(self, number: int) -> None:
+        """Count the following writes to a step."""
+        self.step, self._horizon, self._follow_up = number, self.now + HORIZON_S, self.now + FOLLOW_UP_S
+
+    def stay_awake(self, seconds: float) -> None:
+        """Let so much time pass although only periodic controllers have timers."""
+        self._awake_until = self.now + seconds
+
+    def jump(self) -> bool:
+        """Set the components' clock to their next timer, if they still have something to do. Returns whether they have."""
+        limit = max(self._horizon, self._follow_up)
+        timers = (time for each in self._timers for name, time in each() if name not in PERIODIC)
+        is_scheduling = self.now < self._follow_up and any(map(_is_unscheduled, self.objects.values()))
+        if not (is_scheduling or self.now < self._awake_until or any(time <= limit for time in timers)):
+            return False
+        self.now = max(self.now, self.components.next_time() or self.now) + 0.001
+        return True
+
+    def _started(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:
+        process = start(handle, notify)
+        if isinstance(process, ControllerManager | Kubelet):
+            self._timers.append((process if isinstance(process, Kubelet) else process.workers).timers)
+        return Pausing(lambda _handle, _notify: process, self.handler, handle, notify, lambda _: None)
+
+    # ---- writes
+
+    def _observe(self, change: Change, version: int) -> None:
+        origin = ORIGIN.get() or Origin(USER, "apply")
+        found = self.locks if change.is_lock else self.objects
+        old = found.pop(change.key, None)
+        if change.new:
+            found[change.key] = change.new
+        is_heartbeat = origin.actor.startswith("kubelet/") and change.key.resource == "nodes" and change.only_updates_times
+        if change.is_lock or is_heartbeat:
+            return
+        write = Write(self.step, origin.actor, origin.verb, change.key, old, change.new)
+        write = origin.completes(write) if origin.completes else write
+        if origin.completes or origin.actor == USER:
+            self._follow_up = self.now + FOLLOW_UP_S
+        self.writes.append(write)
+        self.versions.append(version)
+
+
+def _is_unscheduled(value: Object) -> bool:
+    return value["kind"] == "Pod" and value["apiVersion"] == "v1" and not value["spec"].get("nodeName")
+
+
+def _record(text: str) -> Object:
+    """The LeaderElectionRecord in an annotation."""
+    try:
+        record = json.loads(text)
+    except ValueError:
+        return {}
+    return record if isinstance(record, dict) else {}

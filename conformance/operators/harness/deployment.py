@@ -1,0 +1,129 @@
+"""Starts the replicas of a test, watches over their start, and ends them."""
+
+from __future__ import annotations
+
+import signal
+import ssl
+from functools import partial
+from pathlib import Path
+from secrets import token_urlsafe
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
+from kubeproof.conformance.operators.harness.environment import launch
+from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
+from kubeproof.conformance.operators.harness.lock_step import LockStep
+from kubeproof.conformance.operators.harness.log import Log
+from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
+from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
+from kubeproof.conformance.operators.harness.service import Service
+from kubeproof.conformance.operators.harness.webhooks import OperatorWebhooks
+from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.serve.credentials import Certificate
+from kubeproof.conformance.serve.pod_streams import PodStreams
+from kubeproof.impl.node.stand_in import StandIn
+
+CONNECT_S = 15
+"""How long a replica may sleep before it reads its first object, unless the test has more patience."""
+ELECTION_S = 45
+"""The same for one that waits for a lock: some clients let its whole duration pass by their own clock."""
+
+
+class Site(NamedTuple):
+    """What the replicas of a test are started with. `folder` is the test's own."""
+
+    operator: Operator
+    guard: Guard
+    folder: Path
+    identity: Certificate
+    tls: ssl.SSLContext
+
+
+class Deployment:
+    """Keeps one replica running, as Kubernetes would."""
+
+    def __init__(self, site: Site, test: OperatorTest, cluster: Cluster, service: Service, lock_step: LockStep, log: Log) -> None:
+        self._site, self._test, self._cluster, self._service = site, test, cluster, service
+        self._lock_step, self._log, self._replicas = lock_step, log, lock_step.replicas
+        self.webhooks = cluster.handler.webhooks = OperatorWebhooks(cluster, lambda: lock_step.leader, log.warn)
+        self.startup = set(test.startup)
+        """The milestones after which a replica has started."""
+        self.processor_s = 0.0
+        """That of the replicas that have ended."""
+        self._is_starting = False
+
+    async def start(self) -> Replica:
+        """Start a replica that takes over at once. Raises InvalidInput if the command cannot run."""
+        site, number, token = self._site, len(self._replicas) + 1, token_urlsafe(32)
+        self._cluster.release_locks(self._service.locks)
+        streams = PodStreams(StandIn(site.operator.images), self._cluster.read)
+        endpoint = Endpoint(token, streams, partial(self._arrived, number), self._log.warn)
+        try:
+            await endpoint.open(site.tls)
+            started = launch(site.operator, number, site.folder / str(number), endpoint.url, site.identity, token)
+            on_line = partial(self._log.note, "log", replica=number)
+            with uninterrupted():
+                process = ProcessTree(started.command, started.environment, site.operator.directory, site.guard, on_line)
+                self._replicas.append(Replica(number, started, endpoint, process))
+        except BaseException:
+            endpoint.close()
+            raise
+        self._log.note("process", f"replica {number} starts", number)
+        self._is_starting = True
+        self._lock_step.disturb()
+        return self._replicas[-1]
+
+    def kill(self, replica: Replica) -> None:
+        """End a replica, unless it has ended."""
+        if not replica.is_killed:
+            self.processor_s += replica.process.processor_s()
+            with uninterrupted():
+                replica.kill()
+
+    async def is_starting(self) -> bool:
+        """Whether the leader is not yet as far as its predecessors were after their start. Raises Ended if it has failed."""
+        leader = self._lock_step.leader
+        if leader.is_killed or leader.is_paused:
+            return False
+        if (code := leader.process.exit_code) is not None:
+            await self._after_exit(leader, code)
+            return True
+        if self._is_starting:
+            self._is_starting = self._is_on_its_way(leader)
+            if not self._is_starting:
+                self._lock_step.disturb()
+        return self._is_starting
+
+    def _is_on_its_way(self, leader: Replica) -> bool:
+        if CONNECTED in leader.milestones:
+            self.webhooks.look()
+        missing = (self.startup | {CONNECTED}) - leader.milestones
+        limit_s = max(self._test.patience_s, ELECTION_S if LEADS in missing else CONNECT_S if CONNECTED in missing else 0)
+        if self._lock_step.silence.unchanged_s < limit_s:
+            return bool(missing)
+        if CONNECTED in missing:
+            problem = f"the operator has read no object of the cluster in $KUBECONFIG within {limit_s:g} s"
+            raise self._log.ended("no-start", problem, leader)
+        return False
+
+    async def _after_exit(self, leader: Replica, code: int) -> None:
+        paused = [each for each in self._replicas if each.is_paused and not each.is_killed]
+        if not (paused and self._is_starting):
+            how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
+            self._log.note("process", f"replica {leader.number} {how}", leader)
+            if self._is_starting and leader.number == 1:
+                raise self._log.ended("no-start", f"the operator {how} while it started", leader)
+            raise self._log.ended("exit", f"the operator {how}", leader)
+        # Both want the same port or file, which two pods would not share.
+        for each in (*paused, leader):
+            self.kill(each)
+        self._log.note("process", "two replicas cannot run on one machine: only the write of the paused one remains", leader)
+        await self.start()
+
+    def _arrived(self, number: int, call: Call) -> None:
+        self._lock_step.arrived(self._replicas[number - 1], call)
+
+
+def _signal_name(number: int) -> str:
+    return next((each.name for each in signal.Signals if each == number), f"signal {number}")

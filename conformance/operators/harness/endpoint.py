@@ -1,0 +1,132 @@
+"""The API server as one replica sees it. Requests wait until the harness serves them, and events until it delivers them."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from collections import deque
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from uvicorn.server import ServerState
+
+from kubeproof.conformance.operators.harness.environment import LOOPBACK
+from kubeproof.conformance.serve.application import Application
+from kubeproof.conformance.serve.http import Receive, Send
+from kubeproof.conformance.serve.https import configuration, listen, url_of
+from kubeproof.conformance.serve.pod_streams import PodStreams
+from kubeproof.conformance.serve.protocol import Protocol
+from kubeproof.impl.apiserver.authorization.attributes import Attributes
+from kubeproof.impl.apiserver.authorization.request_info import attributes_of
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.users import ADMIN
+from kubeproof.impl.apiserver.watch import Event, Watch
+
+
+@dataclass(eq=False)
+class Call:
+    """A request that waits for its response."""
+
+    request: Request
+    attributes: Attributes
+    response: asyncio.Future[Response]
+
+    @property
+    def resource(self) -> str:
+        """The resource as kubectl names it; "" for discovery and other paths."""
+        return ".".join(filter(None, (self.attributes.resource, self.attributes.group)))
+
+    def respond(self, response: Response) -> None:
+        """Send the response, unless the client is gone."""
+        if not self.response.done():
+            self.response.set_result(response)
+
+
+@dataclass(eq=False)
+class Stream:
+    """An open watch. Its events wait in `backlog` until they are sent."""
+
+    number: int
+    watch: Watch
+    resource: str
+    backlog: deque[Event] = field(default_factory=deque)
+    sent: list[Event] = field(default_factory=list)
+    notify: Callable[[], None] = lambda: None
+    has_ended: bool = False
+
+    def send(self, event: Event) -> None:
+        """Pass an event to the client."""
+        self.sent.append(event)
+        self.notify()
+
+    def next_bookmark(self, now: float, end: float) -> None:
+        """Bookmarks come by the clock, which lock step excludes. No client may rely on them."""
+
+    def close(self) -> None:
+        """End the watch."""
+        self.watch.close()
+        self.has_ended = True
+        self.notify()
+
+
+class Endpoint:
+    """A port on loopback with the application of `serve`. `on_call` is told of each request that arrives."""
+
+    def __init__(self, token: str, streams: PodStreams, on_call: Callable[[Call], None], warn: Callable[[str], None]) -> None:
+        self.calls: list[Call] = []
+        self.streams: list[Stream] = []
+        self.error: BaseException | None = None
+        """What has gone wrong in a request, which uvicorn would only log."""
+        self._on_call, self._application = on_call, Application(self, token, streams, warn)
+        self._listener, self._state = listen(LOOPBACK, 0), ServerState()
+        self._server: asyncio.Server | None = None
+        self._unanswered: set[Call] = set()
+        self.url = url_of(self._listener)
+
+    async def open(self, tls: ssl.SSLContext) -> None:
+        """Accept connections."""
+        config = configuration(self._serve, interface="asgi3", log_config=None)
+        loop = asyncio.get_running_loop()
+        self._server = await loop.create_server(lambda: Protocol(config, self._state, {}), sock=self._listener, ssl=tls)
+
+    def close(self) -> None:
+        """Drop all connections. Calls that were taken from `calls` can still be served."""
+        (self._server or self._listener).close()
+        self._application.stop()
+        for connection in [*self._state.connections]:
+            if transport := getattr(connection, "transport", None):
+                transport.abort()
+        for stream in self.streams:
+            stream.close()
+        self.calls, self.streams = [], []
+
+    def abandon(self) -> None:
+        """End the tasks of requests without a response. uvicorn accepts that once it knows that their connections are lost."""
+        for call in self._unanswered:
+            if not call.response.done():
+                call.response.set_exception(ConnectionError())
+
+    async def answer(self, request: Request) -> tuple[int, Response]:
+        """Wait for the harness to serve a request."""
+        call = Call(request, attributes_of(request, ADMIN), asyncio.get_running_loop().create_future())
+        self.calls.append(call)
+        self._unanswered.add(call)
+        try:
+            self._on_call(call)
+            return 0, await call.response
+        finally:
+            self._unanswered.discard(call)
+
+    def events(self, number: int, watch: Stream, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
+        """The events that were sent since the last call."""
+        events, watch.sent = watch.sent, []
+        return events
+
+    async def _serve(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
+        try:
+            await self._application(scope, receive, send)
+        except asyncio.CancelledError:
+            pass
+        except BaseException as error:
+            self.error = error

@@ -1,0 +1,125 @@
+"""Which faults apply to an operator, judging by the records of its tests, and what each means."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Operator, Point
+from kubeproof.conformance.operators.harness.record import USER, Record, Write
+
+AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
+SENTENCES: dict[FaultKind, str] = {
+    "kill-before": "the operator is killed before {write}",
+    "kill-after": "the operator is killed after {write}",
+    "reject": "the API server rejects {write} with 500",
+    "lose-response": "the API server applies {write}, but responds with 504",
+    "lag": "all watches of the operator lag from {write} on",
+    "pause": "the leader is paused at {write}, another replica takes over, and the write arrives a step later",
+    "hold": "the operator's watch of {resource} stands still during {steps}",
+    "expire": "the operator's watches miss {steps}, and end with 410 Gone",
+    "down": "the operator is down during {steps}",
+    "stale-restart": "after {steps} the operator restarts on an API server that has seen {changes} of {resource}",
+}
+
+
+def describe(fault: Fault) -> str:
+    """A fault as a sentence, without its capital and its full stop."""
+    write = ""
+    if point := fault.point:
+        name = "" if point.name == ANY_NAME else f" {point.name}"
+        when = f"in step {point.step}" if point.step else "before the first step"
+        write = f"its {point.verb} of {point.resource}{name}{f' (number {point.number})' * (point.number > 1 or not name)} {when}"
+    steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
+    changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
+    sentence = SENTENCES[fault.kind].format(write=write, steps=steps, resource=fault.resource, changes=changes)
+    return sentence + ", with the status that followed" * fault.with_status
+
+
+def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
+    """The faults that apply to all of these tests without faults, the simplest kinds first."""
+    others = [{each for pair in _points(record.writes) for each in pair} for record in records[1:]]
+    candidates = ([each for each in pair if all(each in other for other in others)] for pair in _points(records[0].writes))
+    points = [common[0] for common in candidates if common]
+    at_steps = [[*_at_steps(len(operator.steps), each)] for each in records]
+    common = [each for each in at_steps[0] if all(each in other for other in at_steps[1:])]
+    return [*_at_writes(points, records[0]), *common]
+
+
+def second_faults(operator: Operator, record: Record) -> list[Fault]:
+    """The faults that can follow the one of a test, also at the writes with which the operator has recovered."""
+    (first,), (position,) = record.test.faults, record.reached
+    if position is None:
+        return []
+    points = [each.point for each in record.writes[position:] if each.point]
+    last = first.step + first.span - 1
+    later = [
+        each
+        for each in _at_steps(len(operator.steps), record)
+        if each.step > last or (each.step == last and each.kind == "stale-restart" != first.kind)
+    ]
+    return [*_at_writes(points, record), *later]
+
+
+def stale_position(writes: Sequence[Write], fault: Fault) -> int | None:
+    """The index of the first write that the API server of a stale restart has not seen; None if there are too few."""
+    own = [index for index, each in enumerate(writes) if each.key.resource == fault.resource]
+    essential = [index for index in own if _is_essential(writes[index])]
+    if fault.changes >= len(essential):
+        return None
+    if fault.with_status or not fault.changes:
+        return essential[fault.changes]
+    return own[own.index(essential[fault.changes - 1]) + 1]
+
+
+def _points(writes: Iterable[Write]) -> Iterator[tuple[Point, Point]]:
+    """Each point with and without the name of its object. An operator may invent another name in each run."""
+    counts = Counter[Point]()
+    for point in (each.point for each in writes if each.point):
+        unnamed = point._replace(name=ANY_NAME, number=0)
+        counts[unnamed] += 1
+        yield point, unnamed._replace(number=counts[unnamed])
+
+
+def _at_writes(points: Sequence[Point], record: Record) -> Iterator[Fault]:
+    kinds = [kind for kind in AT_WRITES if kind != "pause" or record.elects_leader]
+    return (Fault(kind, point.step, point) for kind in kinds for point in points)
+
+
+def _at_steps(steps: int, record: Record) -> Iterator[Fault]:
+    watched = sorted(each for each in record.observed if each[0] > 0)
+    for kind in AT_STEPS:
+        # An operator that only polls has no watches to expire.
+        starts = range(1, steps + 1) if kind == "down" or watched else ()
+        for step, resource in watched if kind == "hold" else [(step, "") for step in starts]:
+            yield from (Fault(kind, step, resource=resource, span=span) for span in (1, 2) if step + span - 1 <= steps)
+    for resource in sorted(record.stale_lists):
+        yield from _stale_restarts(steps, record.writes, resource)
+
+
+def _stale_restarts(steps: int, writes: Sequence[Write], resource: str) -> Iterator[Fault]:
+    """Back to the beginning of each step; and for the kinds that the user writes, from the end back to each version."""
+    own = [each for each in writes if each.key.resource == resource]
+    essential = [each for each in own if _is_essential(each)]
+    wanted = [
+        (step, sum(each.step < step for each in essential), True) for step in sorted({each.step for each in essential} - {0})
+    ]
+    if any(each.actor == USER for each in own):
+        wanted += [(steps, changes, with_status) for changes in range(len(essential)) for with_status in (False, True)]
+    found: dict[tuple[int, int | None], Fault] = {}
+    for step, changes, with_status in wanted:
+        fault = Fault("stale-restart", step, resource=resource, changes=changes, with_status=with_status)
+        position, plain = stale_position(own, fault), fault._replace(with_status=False)
+        found.setdefault((step, position), plain if stale_position(own, plain) == position else fault)
+    yield from found.values()
+
+
+def _is_essential(write: Write) -> bool:
+    """Whether a write changes more than the status."""
+    if not (write.old and write.new):
+        return True
+    old, new = (
+        each | {"status": None, "metadata": each["metadata"] | {"resourceVersion": None, "managedFields": None}}
+        for each in (write.old, write.new)
+    )
+    return old != new

@@ -1,0 +1,46 @@
+"""A program that outlives the harness: when its input ends, it kills the operator's processes and removes the harness's folder.
+
+That covers `kill -9` of the harness, too. Each line of input has a process id: positive to kill it then, negative to forget it.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import sys
+from contextlib import suppress
+
+MARKER = "KUBEPROOF_REPLICA"
+"""The variable that all processes of a replica inherit. Its value is a path in the harness's folder."""
+
+
+def main(folder: str) -> None:
+    """Wait for the end of the input, then clean up."""
+    pids: set[int] = set()
+    for line in sys.stdin:
+        pids = pids | {int(line)} if int(line) > 0 else pids - {-int(line)}
+    if os.path.exists(folder):  # a harness that closes has cleaned up itself
+        _kill(pids, folder)
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def _kill(pids: set[int], folder: str) -> None:
+    import psutil
+
+    killed: set[int] = set()
+    while True:
+        for process in psutil.process_iter():
+            with suppress(psutil.Error, OSError):
+                if os.getsid(process.pid) in pids or process.environ().get(MARKER, "").startswith(folder + os.sep):
+                    pids.add(process.pid)
+        if pids <= killed:
+            return
+        for pid in pids - killed:
+            with suppress(OSError):
+                os.kill(pid, signal.SIGKILL)
+        killed |= pids
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -1,0 +1,253 @@
+"""Lock step: only one of the operator, a built-in component and the harness acts at a time.
+
+The operator goes first, until it has no more requests. It gets the event of its own write before the response, so its cache is
+never behind unless a fault says so. Then a component makes one request, and so on.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.endpoint import Call, Stream
+from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, until_idle
+from kubeproof.conformance.operators.harness.log import Log
+from kubeproof.conformance.operators.harness.replica import Replica
+from kubeproof.conformance.operators.harness.service import Outcome, Service
+from kubeproof.conformance.operators.harness.silence import Silence
+from kubeproof.conformance.operators.harness.store import LEASES, UNRECORDED
+from kubeproof.conformance.serve.manifests import message_of
+from kubeproof.impl.apiserver.messages import Response
+
+TURN_MAX = 100
+"""The requests of the operator after which the components get a turn."""
+BURST_MAX, WRITES_MAX = 2000, 1000
+"""So many requests without a pause, or writes of the operator in one step, are a hot loop."""
+STALE_MAX = 40
+"""The operator's writes, times ten its requests, after which held watches must go on.
+
+An operator that still sees a deleted owner and the garbage collector would undo each other for ever.
+"""
+RELEASED_MAX = 500
+"""The held events that are delivered one by one."""
+WEBHOOK_POLL_S = 0.002
+
+Inject = Callable[[Replica, Call, int], Awaitable[None]]
+"""Makes the fault with an index happen at a request, and responds to it or not."""
+
+
+class LockStep:
+    """Moves requests and events between the replicas and the cluster. The last of `replicas` is the one that should lead."""
+
+    def __init__(self, loop: EventLoop, cluster: Cluster, service: Service, log: Log, inject: Inject) -> None:
+        self.replicas: list[Replica] = []
+        self.silence = Silence()
+        self.staleness = 0.0
+        """What replicas have done with held watches, in writes."""
+        self._loop, self._cluster, self._service, self._log, self._inject = loop, cluster, service, log, inject
+        self._arrival: asyncio.Future[None] | None = None
+        self._is_idle = False
+        """Whether the replicas were idle at the last look, and were sent nothing since."""
+
+    @property
+    def leader(self) -> Replica:
+        """The newest replica."""
+        return self.replicas[-1]
+
+    @property
+    def is_too_stale(self) -> bool:
+        """Whether held watches must go on."""
+        return self.staleness > STALE_MAX
+
+    def arrived(self, replica: Replica, call: Call) -> None:
+        """Take note of a request, and serve it at once if it is in the background."""
+        if self._service.is_background(call) and not replica.is_paused:
+            replica.endpoint.calls.remove(call)
+            outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
+            if isinstance(outcome.result, asyncio.Task):
+                outcome.result.add_done_callback(lambda task: task.cancelled() or call.respond(task.result()))
+            else:
+                self._respond(replica, call, outcome)
+        elif self._arrival and not self._arrival.done():
+            self._arrival.set_result(None)
+
+    def disturb(self) -> None:
+        """Note that a replica was started, resumed or sent something."""
+        self._is_idle = False
+        self.silence.changed()
+
+    # ---- turns
+
+    async def work(self, turns: Iterator[None] | None = None) -> None:
+        """Let the operator and the components work, until none has anything to do at this time or watches must go on."""
+        while True:
+            has_more = await self.drain()
+            count = len(self._cluster.writes)
+            seen, is_active = count, False
+            for _ in turns or self._cluster.components.settle():
+                is_active = True
+                if len(self._cluster.writes) > seen and self.deliver() and not self.is_too_stale:
+                    has_more = await self.drain()
+                seen = len(self._cluster.writes)
+            turns = None
+            if self.is_too_stale or not (has_more or is_active or self._cluster.handler.is_waiting):
+                return
+
+    async def drain(self) -> bool:
+        """Serve the operator until it is idle, or its turn is over. Returns whether it has more requests."""
+        served = 0
+        while served < TURN_MAX and not self.is_too_stale:
+            self.deliver()
+            if count := await self._serve_waiting():
+                served += count
+            elif self._cluster.handler.is_waiting:
+                await self._await_webhook()
+            else:
+                return False
+        return True
+
+    async def sleep(self, seconds: float) -> None:
+        """Wait for a request, but not longer than this. The replicas must be idle."""
+        self._arrival, begun = self._loop.create_future(), self._loop.time()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._arrival
+        self._is_idle = False
+        self.silence.slept(min(seconds, self._loop.time() - begun))
+
+    async def idle(self) -> None:
+        """Wait until the replicas are idle."""
+        if not self._is_idle:
+            try:
+                await until_idle(self._loop, self._running())
+            except NeverIdle:
+                problem = f"the operator has computed for {BUSY_S} s without a request"
+                raise self._log.ended("no-convergence", problem, self.leader) from None
+            self._is_idle = True
+        for replica in self.replicas:
+            if replica.endpoint.error:
+                raise replica.endpoint.error
+
+    async def result(self, result: Response | asyncio.Task[Response] | None) -> Response:
+        """The response to a request. A webhook may have requests of its own, which are served meanwhile."""
+        while isinstance(result, asyncio.Task) and not result.done():
+            if not await self._serve_waiting():
+                await self._await_webhook()
+        assert result is not None
+        return result.result() if isinstance(result, asyncio.Task) else result
+
+    async def _await_webhook(self) -> None:
+        await asyncio.sleep(WEBHOOK_POLL_S)
+        self._is_idle = False
+
+    def _running(self) -> list[Replica]:
+        return [each for each in self.replicas if not (each.is_paused or each.is_killed)]
+
+    # ---- events
+
+    def deliver(self) -> bool:
+        """Judge the new writes, and send the events of the watches that are not held. Returns whether there were any."""
+        if self._log.judge_writes():
+            self.silence.changed()
+        has_sent = False
+        for replica in self._running():
+            for stream in self._streams(replica):
+                if replica.holds(stream):
+                    continue
+                while stream.backlog:
+                    self._send(replica, stream)
+                    has_sent = True
+                if stream.watch.has_ended:
+                    stream.close()
+                    self._is_idle = False
+        return has_sent
+
+    async def release(self, replica: Replica) -> None:
+        """Let held watches go on. Their events come one by one, the oldest first: together they would race with the workers."""
+        for _ in range(RELEASED_MAX):
+            waiting = [each for each in self._streams(replica) if each.backlog and replica.holds(each)]
+            if not waiting or replica.is_paused:
+                break
+            self._send(replica, min(waiting, key=_next_version))
+            self.staleness = 0
+            await self.drain()
+        if not replica.is_paused:
+            replica.held = set()
+        self.staleness = 0
+        self.disturb()
+
+    def _streams(self, replica: Replica) -> list[Stream]:
+        """The open watches of a replica, with all their events in their backlogs."""
+        streams = replica.endpoint.streams = [each for each in replica.endpoint.streams if not each.has_ended]
+        for stream in streams:
+            stream.backlog += self._cluster.handler.events(stream.number, stream.watch)
+        return streams
+
+    def _send(self, replica: Replica, stream: Stream) -> None:
+        event = stream.backlog.popleft()
+        replica.send(stream, event)
+        self._is_idle = False
+        name = event.object.get("metadata", {}).get("name")
+        is_lock = any((key.resource, key.name) == (stream.resource, name) for key in self._service.locks)
+        if name and not is_lock and stream.resource not in (LEASES, *UNRECORDED):
+            self._log.observed.add((self._cluster.step, stream.resource))
+
+    # ---- requests
+
+    async def _serve_waiting(self) -> int:
+        """Serve the requests that wait once the replicas are idle, in an order that does not depend on their threads."""
+        await self.idle()
+        waiting = [(replica, call) for replica in self._running() for call in replica.endpoint.calls]
+        for replica, call in sorted(waiting, key=lambda each: (each[0].number, each[1].request.path, each[1].request.method)):
+            if call in replica.endpoint.calls and not replica.is_paused:
+                replica.endpoint.calls.remove(call)
+                await self.serve(replica, call)
+        return len(waiting)
+
+    async def serve(self, replica: Replica, call: Call) -> None:
+        """Serve a request of a replica, or let the fault at its point happen."""
+        request, silent_s = call.request, self.silence.unchanged_s
+        outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
+        outcome.result = response = await self.result(outcome.result)
+        self.silence.requested((request.method, request.path, response.code), is_write=request.method != "GET")
+        if replica.held:
+            self.staleness += 1 if outcome.has_written else 0.1
+        if outcome.point:
+            self._log.longest_silence_s = max(self._log.longest_silence_s, silent_s)
+        self._require_no_hot_loop(call, outcome)
+        if outcome.fault is not None:
+            await self._inject(replica, call, outcome.fault)
+        if call.response.done() or replica.is_paused:
+            return
+        if outcome.has_written and self.deliver():
+            await self.idle()
+        self._respond(replica, call, outcome)
+
+    def _respond(self, replica: Replica, call: Call, outcome: Outcome) -> None:
+        response = outcome.result
+        assert isinstance(response, Response)
+        is_usual = response.code < 400 or (response.code, call.request.method) == (404, "GET") or response.code == 501
+        if not (is_usual or replica.is_killed):
+            self._log.note("error", f"{_title(call)}: {response.code} {message_of(response)}", replica)
+        self._service.respond(replica, call, outcome.number, response)
+        self._is_idle = False
+
+    def _require_no_hot_loop(self, call: Call, outcome: Outcome) -> None:
+        writes = self._log.operator_writes() if outcome.has_written else 0
+        if self.silence.burst > BURST_MAX or writes > WRITES_MAX:
+            count = f"{WRITES_MAX} writes" if writes > WRITES_MAX else f"{BURST_MAX} requests without a pause"
+            raise self._log.ended("no-convergence", f"the operator has made {count}, the last: {_title(call)}", self.leader)
+
+
+def _title(call: Call) -> str:
+    wanted = call.attributes
+    resource = "/".join(filter(None, (call.resource, wanted.subresource))) or call.request.path
+    return " ".join(filter(None, (wanted.verb, resource, "/".join(filter(None, (wanted.namespace, wanted.name))))))
+
+
+def _next_version(stream: Stream) -> tuple[int, str]:
+    version = str(stream.backlog[0].object.get("metadata", {}).get("resourceVersion", ""))
+    return int(version) if version.isdecimal() else 0, stream.resource

@@ -1,0 +1,82 @@
+"""Keeps the timeline of a test, and shows each write to the judge."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from typing import Literal
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Entry, Judge, Reason
+from kubeproof.conformance.operators.harness.replica import Replica
+from kubeproof.conformance.operators.harness.store import Change
+
+LINES_MAX = 400
+"""Of the log lines and error responses of a step, so many are kept from its beginning, and as many from the end of the test."""
+
+
+class Ended(Exception):
+    """The test cannot go on."""
+
+    def __init__(self, ending: Ending) -> None:
+        super().__init__(ending.message)
+        self.ending = ending
+
+
+class Log:
+    """What a test has observed beside the writes, which the cluster records."""
+
+    def __init__(self, cluster: Cluster, judge: Judge | None) -> None:
+        self.observed: set[tuple[int, str]] = set()
+        self.warnings: dict[str, None] = {}
+        self.longest_silence_s = 0.0
+        self.judged = 0
+        """The number of writes that the judge has seen."""
+        self._cluster, self._judge, self._objects = cluster, judge, dict(cluster.objects)
+        self._entries: list[tuple[int, Entry]] = []
+        self._latest = deque[tuple[int, Entry]](maxlen=LINES_MAX)
+        self._count, self._lines, self._writes = 0, Counter[int](), Counter[int]()
+
+    @property
+    def timeline(self) -> tuple[Entry, ...]:
+        """All entries that were kept, in their order."""
+        return tuple(entry for _, entry in sorted([*self._entries, *self._latest]))
+
+    def note(self, kind: Literal["step", "fault", "process", "error", "log"], text: str, replica: Replica | int = 0) -> None:
+        """Add an entry."""
+        step, number = self._cluster.step, replica if isinstance(replica, int) else replica.number
+        self._count += 1
+        self._lines[step] += kind in ("log", "error")
+        is_surplus = kind in ("log", "error") and self._lines[step] > LINES_MAX
+        entry = Entry(step, len(self._cluster.writes), kind, text, number)
+        (self._latest if is_surplus else self._entries).append((self._count, entry))
+
+    def warn(self, text: str) -> None:
+        """Note something that the cluster has left out."""
+        self.warnings[text.removeprefix("warning: ")] = None
+
+    def operator_writes(self) -> int:
+        """The number of the operator's writes in this step that were judged."""
+        return self._writes[self._cluster.step]
+
+    def judge_writes(self) -> bool:
+        """Check the invariants after each new write. Returns whether one has changed more than timestamps. Raises Ended."""
+        has_changed = False
+        for write in self._cluster.writes[self.judged :]:
+            self.judged += 1
+            self._writes[write.step] += write.actor == OPERATOR
+            has_changed = has_changed or not Change(write.key, write.old, write.new).only_updates_times
+            if write.new:
+                self._objects[write.key] = write.new
+            else:
+                self._objects.pop(write.key, None)
+            if self._judge and (names := tuple(self._judge.violated(self._objects, write))):
+                message = f"{', '.join(names)} does not hold after the {write.verb} of {write.key} by {write.actor}"
+                raise Ended(Ending("invariant", write.step, message, names))
+        return has_changed
+
+    def ended(self, reason: Reason, problem: str, replica: Replica | None = None) -> Ended:
+        """The end of the test, with the last output of a replica."""
+        if replica:
+            output = replica.process.last_output()
+            problem += f"; its last output: {output}" if output else "; it has printed nothing"
+        return Ended(Ending(reason, self._cluster.step, problem))

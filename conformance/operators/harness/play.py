@@ -1,0 +1,324 @@
+"""Plays one test: the steps, the faults between and within them, and the wait for convergence after each."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.deployment import Deployment, Site
+from kubeproof.conformance.operators.harness.endpoint import Call
+from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.faults import describe, stale_position
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
+from kubeproof.conformance.operators.harness.lock_step import LockStep
+from kubeproof.conformance.operators.harness.log import Ended, Log
+from kubeproof.conformance.operators.harness.points import Points
+from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
+from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, Replica
+from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
+from kubeproof.conformance.operators.harness.steps import NotPossible, request_for, title
+from kubeproof.conformance.operators.harness.store import Origin
+from kubeproof.conformance.serve.manifests import message_of
+from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.messages import Response
+
+SLICE_S = 0.05
+"""Sleep is counted in pieces, after each of which the operator must be found idle."""
+START_PATIENCE_S = 1.0
+"""The patience before the first step, for an operator that watches something."""
+RELIST_S = 5.0
+"""client-go lists again up to 1.6 s after a 410, and up to 3.2 s after a second one."""
+RESTLESS_S = 15
+"""A step in which objects still change after this time and three times the patience does not converge."""
+ERRORS = {
+    "reject": ApiError(500, "InternalError", "etcdserver: leader changed"),
+    "lose-response": ApiError(504, "Timeout", "Timeout: request did not complete within the allotted timeout"),
+}
+
+
+class LateWrite(NamedTuple):
+    """The request that a leader had sent when it was paused in a step."""
+
+    step: int
+    replica: Replica
+    call: Call
+
+
+class Play:
+    """One test on a cluster that is in its first state. `token` is that of the operator's service account."""
+
+    def __init__(
+        self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: Judge | None
+    ) -> None:
+        self._loop, self._steps, self._cluster, self._test, self._judge = loop, site.operator.steps, cluster, test, judge
+        self._log, self._points = Log(cluster, judge), Points(test.faults)
+        self._service = Service(cluster, self._points, token, lambda index: test.faults[index].kind not in NOT_APPLIED)
+        self._lock_step = LockStep(loop, cluster, self._service, self._log, self._inject)
+        self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
+        self._states: list[State | None] = []
+        self._late: list[LateWrite] = []
+        self._is_down = False
+        """Whether the operator must not be started again yet."""
+        self._lagging: list[Replica] = []
+        """Replicas whose watches go on once everything else has come to rest."""
+
+    async def record(self) -> Record:
+        """Play the test, and end all its processes."""
+        replicas = self._lock_step.replicas
+        try:
+            try:
+                await self._play()
+                ending = Ending("completed", len(self._steps))
+            except Ended as end:
+                ending = end.ending
+            listeners = set() if self._test.faults else replicas[0].process.listeners()
+            fixed_ports = replicas[0].fixed_ports() if listeners else set()
+        finally:
+            for replica in replicas:
+                self._deployment.kill(replica)
+            await self._loop.blocked()
+            for replica in replicas:
+                replica.endpoint.abandon()
+            await self._loop.blocked()
+        return Record(
+            self._test,
+            ending,
+            tuple(self._states),
+            tuple(self._cluster.writes[: self._log.judged] if ending.invariants else self._cluster.writes),
+            self._log.timeline,
+            tuple(self._points.reached),
+            tuple(self._service.denied),
+            frozenset(self._deployment.startup),
+            frozenset(self._log.observed),
+            frozenset(self._service.stale_lists),
+            LEADS in self._deployment.startup,
+            tuple(sorted(listeners)),
+            tuple(sorted(fixed_ports)),
+            self._deployment.webhooks.calls,
+            tuple(self._log.warnings),
+            self._log.longest_silence_s,
+            self._deployment.processor_s,
+        )
+
+    # ---- steps
+
+    async def _play(self) -> None:
+        await self._deployment.start()
+        await self._conclude()
+        self._deployment.startup |= self._lock_step.leader.milestones
+        while self._cluster.step < len(self._steps):
+            self._begin_step()
+            index = self._fault_of_step("hold", "expire", "down")
+            if index is None:
+                await self._take_or_end()
+            else:
+                await self._take_unobserved(index)
+            await self._conclude()
+
+    def _begin_step(self) -> None:
+        self._cluster.begin_step(self._cluster.step + 1)
+        self._lock_step.silence.in_step_s = 0
+
+    async def _take(self) -> str:
+        """Take the present step. Returns why it was rejected, or ""."""
+        step = self._steps[self._cluster.step - 1]
+        self._log.note("step", title(step))
+        try:
+            request = request_for(step, self._cluster)
+        except NotPossible as problem:
+            return str(problem)
+        response = await self._lock_step.result(self._cluster.begin(request, Origin(USER, step.verb))[1])
+        self._lock_step.disturb()
+        if response.code < 300:
+            return ""
+        self._log.note("error", f"{title(step)}: {response.code} {message_of(response)}")
+        return message_of(response)
+
+    async def _take_or_end(self) -> None:
+        """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""
+        reached = [*self._points.reached]
+        problem = await self._take()
+        if problem and reached != self._points.reached:
+            await self._rest()
+            problem = await self._take()
+        if problem:
+            step = self._cluster.step
+            raise self._log.ended("step-rejected", f"step {step} ({title(self._steps[step - 1])}) was rejected: {problem}")
+
+    async def _conclude(self) -> None:
+        """Wait for the end of a step, with all that follows it, and record the state."""
+        step = self._cluster.step
+        await self._converge()
+        while late := next((each for each in self._late if each.step < step or step == len(self._steps)), None):
+            await self._arrive(late)
+            await self._converge()
+        while (index := self._fault_of_step("stale-restart")) is not None:
+            if not await self._restart_stale(index):
+                break
+            await self._converge()
+        while step == len(self._steps) and self._late:
+            await self._arrive(self._late[0])
+            await self._converge()
+        self._states.append(self._cluster.state())
+
+    # ---- rest
+
+    async def _rest(self) -> None:
+        """Go on until the operator is silent and the components are done, whatever the state is."""
+        lock_step, silence = self._lock_step, self._lock_step.silence
+        turns = None
+        while True:
+            await lock_step.work(turns)
+            turns = None
+            if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_down:
+                lock_step.staleness = 0
+                await self._deployment.start()
+            elif await self._deployment.is_starting() and not lock_step.is_too_stale:
+                await lock_step.sleep(SLICE_S)
+                silence.in_step_s = 0
+            elif silence.missing_s > 0 and not (lock_step.is_too_stale or self._is_down):
+                await self._sleep(min(SLICE_S, silence.missing_s))
+            elif not lock_step.is_too_stale and self._cluster.jump():
+                turns = self._cluster.components.sync()
+            elif self._lagging:
+                await lock_step.release(self._lagging.pop())
+            else:
+                lock_step.staleness = 0
+                return
+
+    async def _converge(self) -> None:
+        """Go on until the state is the expected one, or has not changed for as long as the test has patience. Raises Ended."""
+        step, judged, is_expected = self._cluster.step, -1, None
+        while True:
+            await self._rest()
+            if self._judge and judged != len(self._cluster.writes):
+                judged, is_expected = len(self._cluster.writes), self._judge.expects(step, self._cluster.state())
+            watches = self._lock_step.leader.milestones - {CONNECTED, LEADS}
+            patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
+            if is_expected or (is_expected is None and self._lock_step.silence.unchanged_s >= patience_s):
+                return
+            if self._lock_step.silence.unchanged_s >= patience_s:
+                self._states.append(self._cluster.state())
+                raise self._log.ended("unexpected-state", f"the state after step {step} is not the expected one")
+            await self._sleep(2 * SLICE_S)
+
+    async def _sleep(self, seconds: float) -> None:
+        silence, limit_s = self._lock_step.silence, RESTLESS_S + 3 * self._test.patience_s
+        if silence.in_step_s > limit_s and silence.unchanged_s < self._test.patience_s / 2 and self._cluster.writes:
+            last = self._cluster.writes[-1]
+            problem = f"objects still change after {limit_s:g} s, the last: {last.verb} {last.key} by {last.actor}"
+            raise self._log.ended("no-convergence", problem, self._lock_step.leader)
+        await self._lock_step.sleep(seconds)
+
+    # ---- faults
+
+    def _fault_of_step(self, *kinds: str) -> int | None:
+        """The index of a fault of one of these kinds that is due in the present step."""
+        due = (i for i, each in enumerate(self._test.faults) if each.kind in kinds and each.step == self._cluster.step)
+        return next((index for index in due if self._points.reached[index] is None), None)
+
+    def _reach(self, index: int) -> Fault:
+        fault = self._test.faults[index]
+        self._points.reached[index] = len(self._cluster.writes)
+        self._log.note("fault", describe(fault), self._lock_step.leader)
+        self._lock_step.disturb()
+        return fault
+
+    async def _inject(self, replica: Replica, call: Call, index: int) -> None:
+        """Let a fault at a write happen. The write has been applied or not, as the fault demands."""
+        kind = self._reach(index).kind
+        if kind == "lag":
+            replica.held.add(ALL)
+            self._lagging.append(replica)
+        elif kind == "pause":
+            self._late.append(LateWrite(self._cluster.step, replica, call))
+            replica.pause()
+            if replica.fixed_ports():
+                self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
+                self._deployment.kill(replica)
+        elif error := ERRORS.get(kind):
+            # The response comes before the event: a client that has the event first would not need to guess.
+            call.respond(Response(error.code, error.status()))
+            self._lock_step.silence.failed()
+            await self._lock_step.idle()
+        else:
+            self._deployment.kill(replica)
+
+    async def _arrive(self, late: LateWrite) -> None:
+        """The write of a former leader arrives. It works on with what it has seen, as client-go does until its renewal fails."""
+        self._late.remove(late)
+        self._log.note("process", f"the write of replica {late.replica.number}, which no longer leads, arrives", late.replica)
+        late.replica.resume()
+        self._lock_step.disturb()
+        await self._lock_step.serve(late.replica, late.call)
+        await self._rest()
+        self._deployment.kill(late.replica)
+
+    async def _take_unobserved(self, index: int) -> None:
+        """Take steps of which the operator learns late, or only the outcome."""
+        fault, replica = self._reach(index), self._lock_step.leader
+        if fault.kind == "down":
+            self._is_down = True
+            self._deployment.kill(replica)
+        replica.held.add(fault.resource or ALL)
+        last, count = min(fault.step + fault.span - 1, len(self._steps)), len(self._cluster.writes)
+        while not (is_left := bool(await self._take())):
+            await self._rest()
+            if self._cluster.step == last or self._is_deleting(count):
+                break
+            self._states.append(None)
+            self._begin_step()
+        self._is_down = False
+        if fault.kind == "expire":
+            await self._expire(replica)
+        await self._lock_step.release(replica)
+        if is_left:
+            await self._catch_up(is_first=self._cluster.step == fault.step)
+            await self._take_or_end()
+
+    async def _catch_up(self, *, is_first: bool) -> None:
+        """Let the operator finish the previous step, since the present one was rejected without it."""
+        if is_first:
+            await self._rest()
+            return
+        self._states.pop()
+        self._cluster.step -= 1
+        await self._conclude()
+        self._begin_step()
+
+    def _is_deleting(self, since: int) -> bool:
+        """Whether a finalizer holds up the user's deletion. kubectl waits for it, so the next step does, too."""
+        deleted = [each.key for each in self._cluster.writes[since:] if (each.actor, each.verb) == (USER, "delete")]
+        return any("deletionTimestamp" in self._cluster.objects.get(key, {}).get("metadata", ()) for key in deleted)
+
+    async def _expire(self, replica: Replica) -> None:
+        """End all watches with 410. Clients list again after random delays, so all lists wait for the last one."""
+        resources = {each.resource for each in replica.endpoint.streams}
+        replica.compacted = self._cluster.revision
+        for stream in replica.endpoint.streams:
+            stream.send(TOO_OLD)
+            stream.close()
+        replica.held = set()
+        self._lock_step.disturb()
+        while self._lock_step.silence.unchanged_s < RELIST_S and replica.process.exit_code is None:
+            await self._lock_step.idle()
+            if resources <= {each.resource for each in replica.endpoint.calls}:
+                return
+            await self._lock_step.sleep(SLICE_S)
+
+    async def _restart_stale(self, index: int) -> bool:
+        """Restart the operator on an API server that is behind, and then catches up. Returns whether the operator allows it."""
+        fault = self._test.faults[index]
+        position = stale_position(self._cluster.writes, fault)
+        if position is None:
+            return False
+        self._deployment.kill(self._lock_step.leader)
+        self._reach(index)
+        replica = await self._deployment.start()
+        replica.stale, self._service.has_listed_stale = {fault.resource: self._cluster.versions[position] - 1}, False
+        self._lagging.append(replica)
+        await self._rest()
+        replica.stale = {}
+        if not self._service.has_listed_stale:
+            self._points.reached[index] = None
+        return self._service.has_listed_stale

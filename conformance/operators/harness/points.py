@@ -1,0 +1,41 @@
+"""Names the operator's writes, and tells at which of them a fault of the test happens."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Point
+from kubeproof.conformance.operators.harness.store import Change
+
+PREFIX_MAX, SUFFIX = 58, 5
+"""The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
+
+
+class Points:
+    """Counts the writes that have happened, by their names and regardless of them."""
+
+    def __init__(self, faults: Sequence[Fault]) -> None:
+        self._faults = faults
+        self._counts = Counter[Point]()
+        self.reached: list[int | None] = [None] * len(faults)
+        """For each fault the number of writes before it."""
+
+    def next(self, step: int, verb: str, subresource: str, change: Change) -> Point:
+        """The point of a write that is about to happen."""
+        key, prefix = change.key, change.value["metadata"].get("generateName", "")[:PREFIX_MAX]
+        is_generated = prefix and key.name[:-SUFFIX] == prefix
+        name = "/".join(filter(None, (key.namespace, f"{prefix}*" if is_generated else key.name)))
+        return self._numbered(Point(step, verb, "/".join(filter(None, (key.resource, subresource))), name, 0))
+
+    def fault_at(self, point: Point) -> int | None:
+        """The index of the first fault at a point that has not happened yet."""
+        names = point, self._numbered(point._replace(name=ANY_NAME, number=0))
+        return next((i for i, each in enumerate(self._faults) if self.reached[i] is None and each.point in names), None)
+
+    def count(self, point: Point) -> None:
+        """Note that a write has happened."""
+        self._counts.update(point._replace(name=name, number=0) for name in {point.name, ANY_NAME})
+
+    def _numbered(self, point: Point) -> Point:
+        return point._replace(number=self._counts[point] + 1)

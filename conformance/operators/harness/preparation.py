@@ -1,0 +1,64 @@
+"""Applies the setup once, for all tests."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.inputs import Operator
+from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.manifests import Manifest, apply
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
+
+TOKEN_S = 365 * 24 * 3600
+WITH_WEBHOOKS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "CustomResourceDefinition")
+
+
+class Prepared(NamedTuple):
+    """The cluster after the setup. `token` is that of the operator's service account, or "" without one."""
+
+    snapshot: Snapshot
+    objects: dict[Key, Object]
+    token: str
+    warnings: tuple[str, ...]
+
+
+def prepare(operator: Operator, root_ca: str) -> Prepared:
+    """Apply the setup to a new cluster. Raises InvalidInput."""
+    cluster, warnings = Cluster(operator, Snapshot(), root_ca), list[str]()
+    cluster.converge()
+    for manifest in operator.setup:
+        apply(_without_authorities(manifest), cluster.read, warnings.append)
+        for _ in cluster.components.settle():
+            pass
+    cluster.converge()
+    token = _token(cluster, operator.service_account) if operator.service_account else ""
+    return Prepared(cluster.snapshot(), cluster.objects, token, tuple(warnings))
+
+
+def _without_authorities(manifest: Manifest) -> Manifest:
+    """Remove the caBundle of each webhook behind a Service: the operator serves it with our certificate, as with envtest."""
+    if manifest.value["kind"] not in WITH_WEBHOOKS:
+        return manifest
+
+    def stripped(value: dict[str, Any]) -> dict[str, Any]:
+        if isinstance(config := value.get("clientConfig"), dict) and "service" in config:
+            config.pop("caBundle", None)
+        return value
+
+    return manifest._replace(value=json.loads(json.dumps(manifest.value), object_hook=stripped))
+
+
+def _token(cluster: Cluster, account: str) -> str:
+    namespace, _, name = account.partition("/")
+    accounts = [key for key in cluster.objects if key.resource == "serviceaccounts"]
+    if Key("serviceaccounts", namespace, name) not in accounts:
+        known = ", ".join(f"{key.namespace}/{key.name}" for key in accounts if key.name != "default") or "none"
+        problem = f"expected NAMESPACE/NAME of a ServiceAccount in the setup ({known}), got {account!r}"
+        raise InvalidInput("--service-account", None, problem)
+    request = create(f"{SERVICE_ACCOUNTS.path(namespace, name)}/token", {"spec": {"expirationSeconds": TOKEN_S}})
+    token: str = cluster.read(request).body["status"]["token"]
+    return token

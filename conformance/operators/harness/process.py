@@ -1,0 +1,201 @@
+"""The operator's command with all processes that it starts: their output, their ports, and their end."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
+from kubeproof.conformance.operators.harness import guard
+from kubeproof.conformance.run.verdict import InvalidInput
+
+LINE_MAX = 4000
+"""Characters of a line of output that are kept."""
+SHOWN_MAX = 400
+DEATH_S = 10
+"""How long a killed process may take to close its ports."""
+
+
+class Guard:
+    """A private folder, and the process that cleans up if this one is killed (guard.py)."""
+
+    def __init__(self) -> None:
+        self.folder = Path(tempfile.mkdtemp(prefix="kubeproof-"))
+        self._process = subprocess.Popen(
+            [sys.executable, "-P", guard.__file__, str(self.folder)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            bufsize=0,
+            start_new_session=True,
+        )
+
+    def tell(self, pid: int) -> None:
+        """Name a process of the operator, or by its negative id one that has ended."""
+        assert self._process.stdin
+        with suppress(OSError):
+            self._process.stdin.write(b"%d\n" % pid)
+
+    def close(self) -> None:
+        """Remove the folder, and end the guard. Forked processes may have its input open, so closing that is not enough."""
+        shutil.rmtree(self.folder, ignore_errors=True)
+        self._process.kill()
+        self._process.communicate()
+
+
+class ProcessTree:
+    """A command in a session of its own. `on_line` gets each line of its output. Raises InvalidInput if it cannot run."""
+
+    def __init__(
+        self,
+        command: Sequence[str],
+        environment: Mapping[str, str],
+        directory: str | None,
+        guarded: Guard,
+        on_line: Callable[[str], None],
+    ) -> None:
+        self._guard, self._marker, self._on_line = guarded, environment[guard.MARKER], on_line
+        self._others = set(psutil.pids())
+        self._partial, self._last = b"", deque[str](maxlen=200)
+        try:
+            self._process = subprocess.Popen(
+                command,
+                env=environment,
+                cwd=directory,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+            )
+        except (OSError, ValueError) as error:
+            raise InvalidInput(command[0], None, f"cannot run the command: {getattr(error, 'strerror', error)}") from None
+        self.pids = {self._process.pid}
+        guarded.tell(self._process.pid)
+        assert self._process.stdout
+        self._output, self._loop = self._process.stdout, asyncio.get_running_loop()
+        os.set_blocking(self._output.fileno(), False)
+        self._loop.add_reader(self._output, self._read)
+
+    @property
+    def exit_code(self) -> int | None:
+        """That of the command, negative for a signal; None while it runs."""
+        return self._process.poll()
+
+    def find_children(self) -> bool:
+        """Update `pids`. Returns whether there are new ones. Only processes that were not there at the last look are read."""
+        present = set(psutil.pids())
+        for pid in self.pids - present:
+            self._guard.tell(-pid)
+        self.pids &= present
+        count = len(self.pids)
+        for pid in sorted(present - self._others - self.pids):
+            if self._is_descendant(pid):
+                self.pids.add(pid)
+                self._guard.tell(pid)
+        self._others = present - self.pids
+        return len(self.pids) > count
+
+    def listeners(self) -> set[tuple[str, int]]:
+        """The addresses and TCP ports on which the processes listen."""
+        found = set()
+        for pid in self.pids:
+            with suppress(psutil.Error):
+                sockets = psutil.Process(pid).net_connections("tcp")
+                found |= {(each.laddr[0], each.laddr[1]) for each in sockets if each.status == psutil.CONN_LISTEN and each.laddr}
+        return found
+
+    def processor_s(self) -> float:
+        """The processor time that they have used."""
+        seconds = 0.0
+        for pid in self.pids:
+            with suppress(psutil.Error):
+                seconds += sum(psutil.Process(pid).cpu_times()[:4])
+        return seconds
+
+    def last_output(self) -> str:
+        """The last line of output, after the panic if Go has printed a stack."""
+        while self._read():
+            pass
+        lines = [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])]
+        panics = [each for each in lines[:-1] if each.startswith(("panic:", "fatal error:"))]
+        return " ... ".join(" ".join(each.split())[:SHOWN_MAX] for each in [*panics[:1], *lines[-1:]])
+
+    def signal(self, number: signal.Signals) -> None:
+        """Send a signal to all processes."""
+        self.find_children()
+        for pid in self.pids:
+            with suppress(ProcessLookupError, PermissionError):
+                os.kill(pid, number)
+
+    def kill(self) -> None:
+        """End all processes at once, without a chance to clean up, and wait until they are gone."""
+        if self._output.closed:
+            return
+        self.signal(signal.SIGSTOP)  # else a wrapper could react to the death of its child
+        while self.find_children():
+            self.signal(signal.SIGSTOP)
+        self.signal(signal.SIGKILL)
+        self._process.wait()
+        end = time.monotonic() + DEATH_S
+        while any(map(_is_alive, self.pids - {self._process.pid})) and time.monotonic() < end:
+            time.sleep(0.002)
+        for pid in self.pids:
+            self._guard.tell(-pid)
+        self.pids = set()
+        while self._read():
+            pass
+        self._take(self._partial)
+        self._partial = b""
+        self._loop.remove_reader(self._output)
+        self._output.close()
+
+    def _is_descendant(self, pid: int) -> bool:
+        """A daemon leaves its session and its parent, but keeps its environment."""
+        try:
+            if os.getsid(pid) in self.pids | {self._process.pid}:
+                return True
+            process = psutil.Process(pid)
+            return process.ppid() in self.pids or process.environ().get(guard.MARKER) == self._marker
+        except (OSError, psutil.Error):
+            return False
+
+    def _read(self) -> bool:
+        """Take the output that is there. Returns whether there was any."""
+        if self._output.closed:
+            return False
+        try:
+            data = os.read(self._output.fileno(), 1 << 16)
+        except BlockingIOError:
+            return False
+        if not data:
+            self._loop.remove_reader(self._output)
+        *lines, rest = (self._partial + data).split(b"\n")
+        self._partial = rest[:LINE_MAX]
+        for line in lines:
+            self._take(line)
+        return bool(data)
+
+    def _take(self, line: bytes) -> None:
+        if text := line[:LINE_MAX].decode(errors="replace").rstrip():
+            self._last.append(text)
+            self._on_line(text)
+
+
+def _is_alive(pid: int) -> bool:
+    """A zombie has closed its ports once it has no other threads."""
+    try:
+        process = psutil.Process(pid)
+        return process.status() != psutil.STATUS_ZOMBIE or process.num_threads() > 1
+    except psutil.Error:
+        return False

@@ -1,0 +1,75 @@
+"""One replica of the operator: its processes, its connection to the cluster, and what it has observed."""
+
+from __future__ import annotations
+
+import signal
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
+from kubeproof.conformance.operators.harness.environment import Launch
+from kubeproof.conformance.operators.harness.process import ProcessTree
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.watch import Event
+
+ALL = "*"
+CONNECTED, LEADS, SERVES_WEBHOOKS = "(reads objects)", "(leads)", "(serves webhooks)"
+"""Milestones of a replica's start, beside the resources that it watches."""
+EPHEMERAL_MIN = 32768
+"""A port from here on was chosen by the system: Linux starts here, macOS at 49152."""
+
+
+@dataclass(eq=False)
+class Replica:
+    """Replicas are numbered from 1 in the order of their start."""
+
+    number: int
+    launch: Launch
+    endpoint: Endpoint
+    process: ProcessTree
+    milestones: set[str] = field(default_factory=set)
+    uids: set[str] = field(default_factory=set)
+    """Those of the objects that it was sent."""
+    held: set[str] = field(default_factory=set)
+    """The resources whose watches stand still, or ALL."""
+    stale: dict[str, int] = field(default_factory=dict)
+    """The revision at which a resource is listed if the request allows any."""
+    compacted: int = 0
+    """Watches from an older revision end with 410."""
+    webhook_port: int | None = None
+    is_paused: bool = False
+    is_killed: bool = False
+
+    def holds(self, stream: Stream) -> bool:
+        """Whether a watch stands still."""
+        return ALL in self.held or stream.resource in self.held
+
+    def observe(self, body: object) -> None:
+        """Note the uids in an object or a list that the replica is sent."""
+        if isinstance(body, dict):
+            items: list[Object] = body["items"] if isinstance(body.get("items"), list) else [body]
+            self.uids.update(each.get("metadata", {}).get("uid", "") for each in items if isinstance(each, dict))
+
+    def send(self, stream: Stream, event: Event) -> None:
+        """Deliver an event."""
+        self.observe(event.object)
+        stream.send(event)
+
+    def fixed_ports(self) -> set[int]:
+        """The ports on which it listens that another replica would want, too."""
+        return {port for _, port in self.process.listeners() if port < EPHEMERAL_MIN} - self.launch.ports
+
+    def pause(self) -> None:
+        """Stop all its processes, as a frozen machine does."""
+        self.is_paused, self.held = True, {ALL}
+        self.process.signal(signal.SIGSTOP)
+
+    def resume(self) -> None:
+        """Let its processes go on. Its watches still stand still."""
+        self.is_paused = False
+        self.process.signal(signal.SIGCONT)
+
+    def kill(self) -> None:
+        """End its processes and connections."""
+        self.is_killed = True
+        self.process.kill()
+        self.endpoint.close()

@@ -1,0 +1,67 @@
+"""The entry point: prepares the cluster once, and runs tests on copies of it."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+import time
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Self
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.deployment import Site
+from kubeproof.conformance.operators.harness.environment import LOOPBACK
+from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
+from kubeproof.conformance.operators.harness.play import Play
+from kubeproof.conformance.operators.harness.preparation import prepare
+from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.record import Judge, Key, Record
+from kubeproof.conformance.serve.credentials import certificate, write_certificate
+from kubeproof.impl.apiserver.strategy import Object
+
+
+class Harness:
+    """Runs the tests of an operator, one at a time. Raises InvalidInput if the setup is rejected."""
+
+    def __init__(self, operator: Operator) -> None:
+        self._operator, self._identity = operator, certificate(LOOPBACK, datetime.now(UTC))
+        self._root_ca = self._identity.certificate.decode()
+        self._prepared = prepare(operator, self._root_ca)
+        self._guard = Guard()
+        self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self._tls.load_cert_chain(*write_certificate(self._identity, self._guard.folder))
+        self._tls.num_tickets = 0
+
+    @property
+    def objects(self) -> Mapping[Key, Object]:
+        """The objects of the cluster after the setup."""
+        return self._prepared.objects
+
+    def run(self, test: OperatorTest, judge: Judge | None = None) -> Record:
+        """Run a test. No process of it is left afterwards. Raises InvalidInput if the command cannot be executed."""
+        begun, prepared = time.process_time(), self._prepared
+        cluster = Cluster(self._operator, prepared.snapshot, self._root_ca, test.order, test.seed)
+        cluster.converge()
+        loop = EventLoop()
+        with (
+            TemporaryDirectory(dir=self._guard.folder, ignore_cleanup_errors=True) as folder,
+            asyncio.Runner(loop_factory=lambda: loop) as runner,
+        ):
+            site = Site(self._operator, self._guard, Path(folder), self._identity, self._tls)
+            record = runner.run(Play(loop, site, cluster, prepared.token, test, judge).record())
+        processor_s = record.processor_s + time.process_time() - begun
+        return record._replace(warnings=(*prepared.warnings, *record.warnings), processor_s=processor_s)
+
+    def close(self) -> None:
+        """Remove the files of the harness."""
+        self._guard.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

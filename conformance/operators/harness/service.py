@@ -1,0 +1,126 @@
+"""Serves the requests of replicas on the cluster, and notes what they tell about the operator."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.endpoint import Call, Stream
+from kubeproof.conformance.operators.harness.inputs import Point
+from kubeproof.conformance.operators.harness.points import Points
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Write
+from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
+from kubeproof.conformance.operators.harness.store import LEASES, UNRECORDED, Change, Origin
+from kubeproof.conformance.serve.manifests import message_of
+from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.watch import Event, Watch
+
+NOT_APPLIED = ("kill-before", "reject", "pause")
+"""The faults that keep a write from taking effect."""
+DENIAL = re.compile(r'is forbidden: User "[^"]*" cannot |^forbidden: User |is attempting to grant RBAC permissions')
+TOO_OLD = Event("ERROR", ApiError(410, "Expired", "too old resource version").status())
+
+
+@dataclass
+class Outcome:
+    """What has become of a request. `fault` is the index of the one at its `point`."""
+
+    number: int = 0
+    result: Response | asyncio.Task[Response] | None = None
+    point: Point | None = None
+    fault: int | None = None
+    has_written: bool = False
+
+
+class Service:
+    """`token` is that of the service account, or "". `is_applied` tells by its index whether a fault lets its write happen."""
+
+    def __init__(self, cluster: Cluster, points: Points, token: str, is_applied: Callable[[int], bool]) -> None:
+        self._cluster, self._points, self._token, self._is_applied = cluster, points, token, is_applied
+        self.locks: set[Key] = set()
+        """Those of the operator's leader election: the ones that it has taken before the first step."""
+        self.denied: dict[Denied, None] = {}
+        self.stale_lists: set[str] = set()
+        self.has_listed_stale = False
+
+    def is_background(self, call: Call) -> bool:
+        """Whether a request is about Events or a lock. It need not wait for its turn, and a leader must not miss its renewal."""
+        key = Key(call.resource, call.attributes.namespace, call.attributes.name)
+        return call.attributes.verb != "watch" and (call.resource in (LEASES, *UNRECORDED) or key in self._cluster.locks)
+
+    def begin(self, replica: Replica, call: Call, *, is_leader: bool) -> Outcome:
+        """Pass a request to the API server. Only the writes of the present leader have points."""
+        outcome = Outcome()
+        admits = partial(self._admits, replica, call, outcome) if is_leader else None
+        origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._completed, replica, outcome))
+        outcome.number, outcome.result = self._cluster.begin(self._request(replica, call), origin)
+        return outcome
+
+    def respond(self, replica: Replica, call: Call, number: int, response: Response) -> None:
+        """Send a response to a replica."""
+        if response.code == 403 and DENIAL.search(message := message_of(response)):
+            wanted = call.attributes
+            verb = wanted.verb if "attempting to grant" not in message else "bind" if "binding" in wanted.resource else "escalate"
+            self.denied[Denied(verb, wanted.group, wanted.full_resource or call.request.path, wanted.namespace)] = None
+        if call.resource and not self.is_background(call):
+            replica.milestones.add(CONNECTED)
+        if isinstance(response.body, Watch):
+            response = response._replace(body=self._stream(replica, call, number, response.body))
+        replica.observe(response.body)
+        call.respond(response)
+
+    def _request(self, replica: Replica, call: Call) -> Request:
+        request = call.request
+        if self._token:
+            request = request._replace(headers={"authorization": f"Bearer {self._token}", **request.headers})
+        # Only resourceVersion=0 lets an API server respond from a cache that is behind. WatchList asks for a consistent one.
+        if call.attributes.verb != "list" or request.query.get("resourceVersion") != "0":
+            return request
+        self.stale_lists.add(call.resource)
+        if call.resource not in replica.stale:
+            return request
+        self.has_listed_stale = True
+        replica.held.add(call.resource)
+        exact = {"resourceVersion": str(replica.stale[call.resource]), "resourceVersionMatch": "Exact", "limit": "0"}
+        return request._replace(query={**request.query, **exact})
+
+    def _stream(self, replica: Replica, call: Call, number: int, watch: Watch) -> Stream:
+        stream, since = Stream(number, watch, call.resource), call.request.query.get("resourceVersion", "")
+        if since.isdecimal() and 0 < int(since) < replica.compacted and not call.request.is_set("sendInitialEvents"):
+            stream.send(TOO_OLD)
+            stream.close()
+        elif replica.is_killed:
+            stream.close()
+        else:
+            replica.milestones.add(call.resource)
+            replica.endpoint.streams.append(stream)
+        return stream
+
+    def _admits(self, replica: Replica, call: Call, outcome: Outcome, change: Change) -> bool:
+        if change.is_lock:
+            if self._cluster.step == 0 or change.key in self.locks:
+                self.locks.add(change.key)
+                replica.milestones.add(LEADS)
+        elif outcome.point is None and not outcome.has_written and not change.only_updates_times:
+            outcome.point = self._points.next(self._cluster.step, call.attributes.verb, call.attributes.subresource, change)
+            outcome.fault = self._points.fault_at(outcome.point)
+        return outcome.fault is None or self._is_applied(outcome.fault)
+
+    def _completed(self, replica: Replica, outcome: Outcome, write: Write) -> Write:
+        point = None if outcome.has_written else outcome.point
+        if point:
+            self._points.count(point)
+        outcome.has_written = True
+        return write._replace(replica=replica.number, point=point, hits_newer_uid=self._hits_newer_uid(replica, write))
+
+    def _hits_newer_uid(self, replica: Replica, write: Write) -> bool:
+        """To delete what one has never seen is common. It is a mistake if one has seen an earlier object of that name."""
+        if write.verb not in ("delete", "deletecollection") or not write.old or write.old["metadata"]["uid"] in replica.uids:
+            return False
+        earlier = (each.old for each in self._cluster.writes if each.key == write.key and each.old and not each.new)
+        return any(each["metadata"]["uid"] in replica.uids for each in earlier)

@@ -1,0 +1,83 @@
+"""Turns the steps of a plan into requests."""
+
+from __future__ import annotations
+
+import json
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.inputs import Step
+from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.manifests import HEADERS, QUERY, Manifest, path_of
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.client.requests import NODES, PODS, create, delete, merge
+
+NODE_LOSS_S = 90
+"""Until then the pods of a deleted node are gone: the pod garbage collector looks every 20 s, and waits for 40 s."""
+
+
+class NotPossible(Exception):
+    """A step cannot be taken in the present state."""
+
+
+def title(step: Step) -> str:
+    """A step in a few words."""
+    metadata = step.value.get("metadata") or {}
+    labels = ",".join(f"{name}={value}" for name, value in (metadata.get("labels") or {}).items())
+    kind = "" if step.verb.startswith("lose-") else step.value.get("kind")
+    return " ".join(filter(None, (step.verb, kind, metadata.get("name") or labels)))
+
+
+def request_for(step: Step, cluster: Cluster) -> Request:
+    """The request that takes a step. The machine of a lost node stops here. Raises NotPossible."""
+    if step.verb == "lose-pod":
+        metadata = _pod(step.value, cluster)["metadata"]
+        return delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)
+    if step.verb == "lose-node":
+        return _lose_node(step.value, cluster)
+    try:
+        path = path_of(Manifest("", step.value), cluster.read)
+    except InvalidInput:
+        raise NotPossible(f"the cluster has no kind {step.value['kind']} in {step.value['apiVersion']}") from None
+    strict = {"fieldManager": QUERY["fieldManager"], "fieldValidation": "Strict"}
+    match step.verb:
+        case "create":
+            return create(path.rpartition("/")[0], step.value)._replace(query=strict)
+        case "patch":
+            return merge(path, step.value)._replace(query=strict)
+        case "apply":
+            return Request("PATCH", path, QUERY, HEADERS, json.dumps(step.value).encode())
+        case "delete":
+            return Request("DELETE", path, {"propagationPolicy": "Background"})  # as kubectl does, also for Jobs
+
+
+def _pod(selection: Object, cluster: Cluster) -> Object:
+    """The oldest pod with a name or labels. Generated names have another order in each test."""
+    metadata = selection.get("metadata") or {}
+    namespace, name, labels = metadata.get("namespace") or "default", metadata.get("name"), metadata.get("labels") or {}
+    created = [each.key for each in cluster.writes if each.old is None]
+    age = {key: index for index, key in enumerate(created)}
+    found = [
+        key
+        for key, pod in cluster.objects.items()
+        if key[:2] == ("pods", namespace)
+        and name in (None, key.name)
+        and labels.items() <= (pod["metadata"].get("labels") or {}).items()
+    ]
+    if not found:
+        raise NotPossible(f"the namespace {namespace} has no such pod")
+    return cluster.objects[min(found, key=lambda key: (age.get(key, -1), key))]
+
+
+def _lose_node(selection: Object, cluster: Cluster) -> Request:
+    is_pod = selection.get("kind") == "Pod"
+    name = _pod(selection, cluster)["spec"].get("nodeName", "") if is_pod else selection["metadata"]["name"]
+    node = cluster.objects.get(Key("nodes", "", name))
+    if node is None:
+        names = ", ".join(sorted(key.name for key in cluster.objects if key.resource == "nodes"))
+        raise NotPossible("the pod is on no node" if is_pod else f"the nodes are {names}")
+    for machine in cluster.machines:
+        machine.is_cut_off |= machine.name == name
+    cluster.stay_awake(NODE_LOSS_S)
+    return delete(NODES.path("", name), node["metadata"]["uid"])

@@ -1,0 +1,137 @@
+"""The store of a test. It notes who changes which object, and can reject a write at the moment when it would take effect."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
+from typing import NamedTuple, cast
+
+from kubeproof.conformance.operators.harness.record import Key, Write
+from kubeproof.conformance.serve.http import encoded
+from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.storage.changes import changes
+from kubeproof.impl.apiserver.storage.objects import PREFIX, end_of_prefix
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.store import Server, StoreError
+from kubeproof.impl.store.backend import Backend, Committed
+from kubeproof.impl.store.records import Event, EventType
+from kubeproof.impl.store.requests import (
+    DeleteRangeRequest,
+    PutRequest,
+    RangeRequest,
+    RangeResponse,
+    Request,
+    TxnRequest,
+    TxnResponse,
+)
+from kubeproof.impl.store.server import Applied
+
+LEADER = "control-plane.alpha.kubernetes.io/leader"
+"""The annotation with which older clients make a lock of a ConfigMap or Endpoints."""
+LEASES = "leases.coordination.k8s.io"
+UNRECORDED = ("events", "events.events.k8s.io", "ipaddresses.networking.k8s.io")
+BOOKKEEPING = ("resourceVersion", "managedFields", "generation")
+TIME = re.compile(rb"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?")
+
+
+class Change(NamedTuple):
+    """An object before and after a write; None where there is none."""
+
+    key: Key
+    old: Object | None
+    new: Object | None
+
+    @property
+    def value(self) -> Object:
+        """The object after the write, or the last state of a deleted one."""
+        return self.new or self.old or {}
+
+    @property
+    def is_lock(self) -> bool:
+        """Whether the object serves leader election or heartbeats."""
+        return self.key.resource == LEASES or LEADER in (self.value["metadata"].get("annotations") or ())
+
+    @property
+    def only_updates_times(self) -> bool:
+        """Whether nothing but timestamps differs. Such a write happens or not as a second has passed or not."""
+        if not (self.old and self.new):
+            return False
+        old, new = (TIME.sub(b"", encoded(content(each), is_sorted=True)) for each in (self.old, self.new))
+        return old == new
+
+
+class Origin(NamedTuple):
+    """Who has sent a request. `admits` is asked before each of its writes, and `completes` adds to their records."""
+
+    actor: str
+    verb: str
+    admits: Callable[[Change], bool] | None = None
+    completes: Callable[[Write], Write] | None = None
+
+
+ORIGIN: ContextVar[Origin | None] = ContextVar("origin", default=None)
+"""That of the request that runs. A request that waits for a webhook takes it along into its task."""
+
+
+class _LeaderChanged(ApiError, StoreError):
+    """etcd has not applied a write. The API server undoes what it has reserved, and passes the error on."""
+
+    def __init__(self) -> None:
+        self.text = "etcdserver: leader changed"  # type: ignore[misc]
+        Exception.__init__(self, self.text)
+        self.code, self.reason, self.message = 500, "InternalError", self.text  # type: ignore[misc]
+        self.continue_, self.retry_after, self.details = "", 0, {}
+
+
+class ObservedStore(Server):
+    """A store that begins with the content of another. `observe` is told of each change of an object, with its revision."""
+
+    def __init__(self, content: Committed | None) -> None:
+        super().__init__(None, Backend(committed=content))
+        self.lessor.promote(0, self.options.election_timeout_ms)
+        self.observe: Callable[[Change, int], None] = lambda _change, _revision: None
+
+    def do(self, request: Request, now_ms: int) -> Applied:
+        """Respond to the API server."""
+        origin = ORIGIN.get()
+        if origin and origin.admits and (change := self._effect(request, now_ms)) and not origin.admits(change):
+            return Applied(_LeaderChanged())
+        applied = super().do(request, now_ms)
+        for each in changes(applied.events):
+            if change := _change(each.key, each.previous, each.value):
+                self.observe(change, each.version)
+        return applied
+
+    def objects(self) -> Iterator[Change]:
+        """The creation of each object that is there."""
+        stored = cast(RangeResponse, self.read(RangeRequest(f"{PREFIX}/".encode(), end_of_prefix(f"{PREFIX}/")), 0))
+        found = changes(Event(EventType.PUT, each, None) for each in stored.kvs)
+        return filter(None, (_change(each.key, None, each.value) for each in found))
+
+    def _effect(self, request: Request, now_ms: int) -> Change | None:
+        """What a request would change. The API server writes only by transactions with one comparison and one operation."""
+        if not isinstance(request, TxnRequest) or not isinstance(write := request.success[0], PutRequest | DeleteRangeRequest):
+            return None
+        probe = cast(TxnResponse, self.read(request._replace(success=request.failure), now_ms))
+        if not probe.succeeded:
+            return None
+        old = next((json.loads(each.value) for each in cast(RangeResponse, probe.responses[0]).kvs), None)
+        new = json.loads(write.value) if isinstance(write, PutRequest) else None
+        return _change(write.key.decode().removeprefix(PREFIX), old, new)
+
+
+def content(value: Object) -> Object:
+    """An object without the metadata that changes with every write."""
+    return value | {"metadata": {name: each for name, each in value["metadata"].items() if name not in BOOKKEEPING}}
+
+
+def _change(path: str, old: Object | None, new: Object | None) -> Change | None:
+    """The change under a key of the store, such as /pods/default/web; None if it is not recorded."""
+    value = new or old
+    if not value or "apiVersion" not in value:  # reserved addresses and ports
+        return None
+    folder, group, metadata = path.split("/")[1], value["apiVersion"].rpartition("/")[0], value["metadata"]
+    resource = f"{folder}.{group}" if group and "." not in folder else folder
+    return None if resource in UNRECORDED else Change(Key(resource, metadata.get("namespace", ""), metadata["name"]), old, new)

@@ -1,0 +1,87 @@
+"""Calls the operator's webhooks: each Service of a webhook leads to the replica that leads. No other port is ever dialled."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.environment import LOOPBACK
+from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.replica import SERVES_WEBHOOKS, Replica
+from kubeproof.conformance.serve.destinations import Destinations
+from kubeproof.conformance.serve.webhook_client import Streams, WebhookClient
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.apiserver.webhook_calls import Call, Result
+
+DEFAULT_PORT = 9443
+"""That of controller-runtime."""
+CONFIGURATIONS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
+NOT_CALLED = 'the webhook "{}" was not called: the operator listens neither on {{webhook_port}} nor on 9443'
+
+
+class OperatorWebhooks(WebhookClient):
+    """`leader` returns the newest replica. `warn` is told of webhooks that are skipped since the operator serves none."""
+
+    def __init__(self, cluster: Cluster, leader: Callable[[], Replica], warn: Callable[[str], None]) -> None:
+        self._urls: dict[str, str] = {}
+        super().__init__(Destinations(self._urls), self._resolved, self._dialled)
+        self._cluster, self._leader, self._warn = cluster, leader, warn
+        self._port: int | None = None
+        """The last one on which a replica has served webhooks."""
+        self.calls = 0
+
+    def look(self) -> None:
+        """Find out whether the leader serves webhooks by now, if the cluster has any."""
+        replica = self._leader()
+        services = [each for value in self._cluster.objects.values() for each in _services(value)]
+        if replica.webhook_port is not None or replica.is_killed or not services:
+            return
+        targets = [each.get("targetPort") for key in services for each in self._ports_of(key)]
+        wanted = [replica.launch.webhook_port] if replica.launch.webhook_port else [*targets, DEFAULT_PORT]
+        listening = {port for _, port in replica.process.listeners()}
+        if port := next((each for each in wanted if each in listening), None):
+            replica.webhook_port = self._port = port
+            replica.milestones.add(SERVES_WEBHOOKS)
+
+    async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
+        """Make calls. While an operator with webhooks is down they fail, as they do in a real cluster."""
+        self.look()
+        for call in calls:
+            if call.service and self._port is None:
+                self._warn(NOT_CALLED.format(call.webhook))
+            elif call.service:
+                self._urls[call.service] = f"https://{LOOPBACK}:{self._port}"
+        # The operator's own Service is usually deployed with it, and no part of the setup.
+        results = await super().results([each._replace(is_service_missing=False) for each in calls], end)
+        self.calls += sum(each.outcome == "responded" for each in results)
+        return results
+
+    def _ports_of(self, key: Key) -> list[Object]:
+        ports: list[Object] = self._cluster.objects.get(key, {}).get("spec", {}).get("ports") or []
+        return ports
+
+    async def _resolved(self, host: str) -> Sequence[str]:
+        if host not in ("localhost", LOOPBACK):
+            raise OSError(f"{host} is not the operator, whose webhooks are on {LOOPBACK}")
+        return [LOOPBACK]
+
+    async def _dialled(self, address: str, port: int, **tls: Any) -> Streams:
+        replica = self._leader()
+        is_own = port == replica.webhook_port or any(port == each for _, each in replica.process.listeners())
+        if replica.is_killed or replica.is_paused or not is_own:
+            raise ConnectionRefusedError
+        return await asyncio.open_connection(address, port, **tls)
+
+
+def _services(value: Object) -> list[Key]:
+    """The Services of the webhooks that an object configures."""
+    if value["kind"] in CONFIGURATIONS:
+        hooks = value.get("webhooks") or []
+    elif value["kind"] == "CustomResourceDefinition":
+        hooks = [(value["spec"].get("conversion") or {}).get("webhook") or {}]
+    else:
+        return []
+    found = [(each.get("clientConfig") or {}).get("service") for each in hooks]
+    return [Key("services", each["namespace"], each["name"]) for each in found if each]
