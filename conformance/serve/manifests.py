@@ -10,6 +10,7 @@ from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.systems.kubernetes.manifests.inputs import files
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import Manifest
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.strategy import Object
 
 __all__ = ["Manifest", "apply", "message_of", "path_of", "read_manifests"]
 
@@ -30,7 +31,11 @@ def read_manifests(paths: Iterable[str]) -> list[Manifest]:
 
 def apply(manifest: Manifest, handle: Handle, warn: Callable[[str], None] = note) -> None:
     """Create or update an object. Raises InvalidInput if the server rejects it."""
-    response = handle(Request("PATCH", path_of(manifest, handle), QUERY, HEADERS, json.dumps(manifest.value).encode()))
+    path = path_of(manifest.value, handle)
+    if path is None:
+        kind = f"{manifest.value['kind']} in {manifest.value['apiVersion']}"
+        raise manifest.invalid(f"the server has no kind {kind}: correct it, or also apply its CustomResourceDefinition", "kind")
+    response = handle(Request("PATCH", path, QUERY, HEADERS, json.dumps(manifest.value).encode()))
     if response.code >= 300:
         raise manifest.invalid(message_of(response))
     for warning in response.warnings:
@@ -58,14 +63,13 @@ def _rank(manifest: Manifest) -> int:
     return FIRST.index(kind) if kind in FIRST else len(FIRST) + (kind in LAST)
 
 
-def path_of(manifest: Manifest, handle: Handle) -> str:
-    """The path of an object, by the discovery of the server. Raises InvalidInput."""
-    version, kind, metadata = (manifest.value[name] for name in ("apiVersion", "kind", "metadata"))
+def path_of(value: Object, handle: Handle) -> str | None:
+    """The path of an object, by the discovery of the server; None if it does not serve the kind."""
+    version, kind, metadata = (value[name] for name in ("apiVersion", "kind", "metadata"))
     root = f"/apis/{version}" if "/" in version else f"/api/{version}"
     discovered = handle(Request("GET", root, {}, HEADERS)).body
     for resource in discovered.get("resources", ()) if isinstance(discovered, dict) else ():
         if resource["kind"] == kind and "/" not in resource["name"]:
             namespace = f"/namespaces/{metadata.get('namespace') or 'default'}" if resource["namespaced"] else ""
             return f"{root}{namespace}/{resource['name']}/{metadata['name']}"
-    problem = f"the server has no kind {kind} in {version}: correct it, or also apply its CustomResourceDefinition"
-    raise manifest.invalid(problem, "kind")
+    return None

@@ -7,8 +7,7 @@ import json
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.manifests import HEADERS, QUERY, Manifest, path_of
+from kubeproof.conformance.serve.manifests import HEADERS, QUERY, path_of
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client.requests import NODES, PODS, create, delete, merge
@@ -36,10 +35,9 @@ def request_for(step: Step, cluster: Cluster) -> Request:
         return delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)
     if step.verb == "lose-node":
         return _lose_node(step.value, cluster)
-    try:
-        path = path_of(Manifest("", step.value), cluster.read)
-    except InvalidInput:
-        raise NotPossible(f"the cluster has no kind {step.value['kind']} in {step.value['apiVersion']}") from None
+    path = path_of(step.value, cluster.read)
+    if path is None:
+        raise NotPossible(f"the cluster has no kind {step.value['kind']} in {step.value['apiVersion']}")
     strict = {"fieldManager": QUERY["fieldManager"], "fieldValidation": "Strict"}
     match step.verb:
         case "create":
