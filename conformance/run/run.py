@@ -103,6 +103,13 @@ class RunReader(Generic[AnyEvent]):
         for block in self._blocks:
             yield from self._decoder.decode(block)
 
+    def numbered(self) -> Iterator[tuple[int, AnyEvent]]:
+        """Yield each event with its line."""
+        for first, events in self.blocks():
+            for line, event in enumerate(events, first):
+                if event is not None:
+                    yield line, event
+
     def __iter__(self) -> Iterator[AnyEvent]:
         for _, events in self.blocks():
             for event in events:

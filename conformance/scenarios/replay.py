@@ -11,31 +11,21 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from functools import partial
 from itertools import tee
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 
 from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
+from kubeproof.conformance.run.difference import Different
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
-from kubeproof.conformance.systems.raft.trace.violation import shortened
 
 REPLAY = "replay"
-END = "the end of the Run"
-
-
-class Different(Exception):
-    """The first event that differs from the Run: its line, the field, and the expected and the seen value."""
-
-    def __init__(self, line: int, field: str, expected: object, seen: object) -> None:
-        self.line, self.field = line, field
-        self.expected, self.seen = _shown(expected), _shown(seen)
-        super().__init__(f"line {line}: {field}: expected {self.expected}, seen {self.seen}")
 
 
 def replay(path: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
@@ -48,16 +38,9 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     details: dict[str, object] = {"events": 0, "line": None, "steps": None, "evidence": []}
     verdict, broken, message = Verdict.HOLDS, None, ""
     try:
-        comparison = Comparison(path, limits)
+        run = RunReader[Event](path, Event, read_blocks(path, limits))
         with nullcontext() if model is None else imported(model) as own:
-            maker = _maker(path, comparison.header, limits, node, own)
-            details["steps"] = maker.steps
-            details["evidence"] = [{"file": path, "line": None, "what": sentence} for sentence in maker.sentences]
-            try:
-                maker.make(comparison)
-                comparison.end()
-            finally:
-                details["events"] = comparison.events
+            _compare(path, run, _maker(path, run.header, limits, node, own), details)
     except Different as different:
         verdict, broken, message = Verdict.VIOLATED, REPLAY, str(different)
         details |= {name: getattr(different, name) for name in ("line", "field", "expected", "seen")}
@@ -69,6 +52,18 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - begun, details)
 
 
+def _compare(path: str, run: RunReader[Event], maker: Maker, details: dict[str, object]) -> None:
+    """Make the Run again, and note in `details` how far that has come."""
+    comparison = Comparison(run)
+    details["steps"] = maker.steps
+    details["evidence"] = [{"file": path, "line": None, "what": sentence} for sentence in maker.sentences]
+    try:
+        maker.make(comparison)
+        comparison.end()
+    finally:
+        details["events"] = comparison.events
+
+
 # ---- comparison
 
 
@@ -78,13 +73,11 @@ class Comparison:
     `line` is that of the last one. If the events `have_descriptions` of states and messages, their wording is not compared.
     """
 
-    def __init__(self, path: str, limits: Limits) -> None:
-        run = RunReader[Event](path, Event, read_blocks(path, limits))
-        self.header = run.header
+    def __init__(self, run: RunReader[Event]) -> None:
         self.events = 0
         self.have_descriptions = False
         self.line = 1
-        self._recorded, self._ahead = tee(_numbered(run))
+        self._recorded, self._ahead = tee(run.numbered())
         self._decoder = msgspec.json.Decoder(Event)
         self._header_is_written = False
 
@@ -107,32 +100,8 @@ class Comparison:
         if self.have_descriptions and expected is not None and seen is not None:
             expected = reproduced.reworded(expected, seen)
         if expected != seen:
-            raise Different(self.line, *_difference(_plain(expected), _plain(seen)))
+            raise Different.of(self.line, expected, seen)
         self.events += seen is not None
-
-
-def _numbered(run: RunReader[Event]) -> Iterator[tuple[int, Event]]:
-    for first, events in run.blocks():
-        for line, event in enumerate(events, first):
-            if event is not None:
-                yield line, event
-
-
-def _plain(event: Event | None) -> Any:
-    return END if event is None else msgspec.to_builtins(event)
-
-
-def _difference(expected: Any, seen: Any, field: str = "") -> tuple[str, object, object]:
-    """Return the path of the first field that differs, and both values; None for a missing one."""
-    if isinstance(expected, dict) and isinstance(seen, dict):
-        for name in expected | seen:
-            if expected.get(name) != seen.get(name):
-                return _difference(expected.get(name), seen.get(name), f"{field}.{name}" if field else name)
-    return field or "event", expected, seen
-
-
-def _shown(value: object) -> str:
-    return "nothing" if value is None else shortened(str(value))
 
 
 # ---- replay
