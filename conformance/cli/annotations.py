@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import sys
 
-from kubeproof.conformance.cli.output import counted_as, place_of
+from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
 from kubeproof.conformance.cli.sarif import LEVELS, relative
+from kubeproof.conformance.report.results import event_of
 from kubeproof.conformance.run.verdict import Result
 
 ESCAPED = {"%": "%25", "\r": "%0D", "\n": "%0A"}
@@ -16,15 +17,16 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 
 def annotate(result: Result) -> None:
-    """Print an annotation for a result that does not hold."""
+    """Print an annotation for each finding of a result that does not hold."""
     level = LEVELS.get(counted_as(result))
-    if level is None:
-        return
-    path, line = place_of(result)
-    title = ": ".join(text for text in (result.verdict.value, result.property) if text)
-    properties = {"file": relative(path), "line": str(line), "title": title}
-    shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
-    print(f"::{level} {shown}::{_escaped(result.message or result.subject, ESCAPED)}", file=sys.stderr, flush=True)
+    for finding in findings_of(result) if level else ():
+        path, line = place_of(finding)
+        title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
+        event = f" on {event_of(finding)}" if event_of(finding) else ""
+        properties = {"file": relative(path), "line": str(line), "title": title + event}
+        shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
+        text = (finding.message or finding.subject) + story_of(finding)
+        print(f"::{level} {shown}::{_escaped(text, ESCAPED)}", file=sys.stderr, flush=True)
 
 
 def _escaped(text: str, escaped: dict[str, str]) -> str:

@@ -8,8 +8,9 @@ from xml.etree import ElementTree
 
 import click
 
-from kubeproof.conformance.cli.output import counted_as
-from kubeproof.conformance.report.results import check_lines, printable
+from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
+from kubeproof.conformance.cli.sarif import relative
+from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}
@@ -22,12 +23,23 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     counts = {f"{outcome}s": str(outcomes.count(outcome)) for outcome in ("failure", "error")}
     suite = ElementTree.Element("testsuite", {"name": "kubeproof", "tests": str(len(results)), "time": seconds, **counts})
     for result, outcome in zip(results, outcomes, strict=True):
-        name, time = printable(result.subject), f"{result.seconds:.3f}"
+        name, time = printable(title_of(result)), f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
-        text = "\n".join(map(click.unstyle, check_lines(result)))
+        text = "\n".join(map(click.unstyle, _lines(result)))
+        if (first := findings_of(result)[0]) is not result:
+            path, line = place_of(first)
+            case.attrib |= {"file": printable(relative(path)), "line": str(line)}
         if outcome is None:
             ElementTree.SubElement(case, "system-out").text = text
         else:
             what = ": ".join(printable(text) for text in (result.property, result.message) if text)
             ElementTree.SubElement(case, outcome, type=result.verdict.value, message=what).text = text
     ElementTree.ElementTree(suite).write(file, encoding="utf-8", xml_declaration=True)
+
+
+def _lines(result: Result) -> list[str]:
+    if not event_of(result):
+        return check_lines(result)
+    from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
+
+    return manifests_lines(result, verbose=True) + closing_lines([result], verbose=True)

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from io import TextIOWrapper
-from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
 
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits
@@ -66,6 +66,32 @@ def place_of(result: Result) -> tuple[str, int]:
         return own, 1
     file = next((item["file"] for item in evidence if item["line"] == line and item.get("file")), None)
     return str(file or result.details.get("counterexample") or result.details.get("run") or result.subject), int(str(line or 1))
+
+
+def findings_of(result: Result) -> list[Result]:
+    """Return a result for each violation, if each has a file and line of its own. Otherwise the result is its only finding."""
+    violations = cast(Sequence[Mapping[str, Any]], result.details.get("violations") or ())
+    if result.verdict is not Verdict.VIOLATED or result.kind == "check" or not all(each.get("file") for each in violations):
+        return [result]
+    return [_finding(result, each) for each in violations] or [result]
+
+
+def _finding(result: Result, violation: Mapping[str, Any]) -> Result:
+    file, line = violation["file"], violation["line"] or 1
+    source = next((place["source"] for place in violation.get("places", ())), None)
+    if source and not os.path.isfile(file):
+        # Helm starts the path of a template with the name of the chart, which is no folder if Helm ran inside of it.
+        inside = source.partition("/")[2]
+        file, line = next((each for each in (source, inside, f"charts/{source}") if os.path.isfile(each)), source), 1
+    story = [item["what"] for item in violation.get("evidence", ()) if item["line"] is None]
+    advice = [f"fix: {each['what']}" for each in violation.get("suggestions", ())]
+    details = {**result.details, "line": line, "evidence": [{"file": file, "line": line}], "story": [*story, *advice]}
+    return replace(result, property=violation["property"], message=violation["message"], details=details)
+
+
+def story_of(finding: Result) -> str:
+    """Return the lines that follow the message of a finding."""
+    return "".join(f"\n{line}" for line in cast(Iterable[str], finding.details.get("story", ())))
 
 
 Judge = Callable[[str, Limits], Result]

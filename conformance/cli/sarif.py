@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
-from kubeproof.conformance.cli.output import counted_as, place_of
+from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
+from kubeproof.conformance.report.results import title_of
 from kubeproof.conformance.run.properties import checked, counted, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -25,11 +26,11 @@ _TEXTS = {
 
 def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
-    failed = [result for result in results if counted_as(result) in LEVELS]
+    failed = [each for result in results if counted_as(result) in LEVELS for each in findings_of(result)]
     rules = [*{_rule(result): _described(result) for result in failed}.values()]
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
-        {"subject": each.subject, "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
+        {"subject": title_of(each), "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
         for each in results
     ]
     run = {"tool": {"driver": driver}, "results": [*map(_shown, failed)], "properties": {"subjects": subjects}}
@@ -51,11 +52,11 @@ def _described(result: Result) -> dict[str, object]:
 def _shown(result: Result) -> dict[str, object]:
     path, line = place_of(result)
     location = {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}
-    what = f"{result.subject}: {result.message or result.property or result.verdict.value}"
+    what = f"{title_of(result)}: {result.message or result.property or result.verdict.value}"
     return {
         "ruleId": _rule(result),
         "level": LEVELS[counted_as(result)],
-        "message": {"text": f"{what} ({counted(result)})" if counted(result) else what},
+        "message": {"text": (f"{what} ({counted(result)})" if counted(result) else what) + story_of(result)},
         "locations": [{"physicalLocation": location}],
     }
 

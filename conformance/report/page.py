@@ -12,6 +12,7 @@ from typing import Any, BinaryIO, NamedTuple, cast
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.report.history import History, read_history
+from kubeproof.conformance.report.results import title_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
@@ -57,7 +58,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
     functions = {each.__name__: each for each in (levels, bars, leaderships, figure, counts, counted, unchecked, shown, text)}
-    page = _template().render(results=results, **parts, **functions)
+    page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 
 
@@ -73,6 +74,8 @@ def section(result: Result) -> Section:
     evidence = cast(Sequence[Mapping[str, object]], details.get("evidence") or ())
     hidden = HIDDEN | (IN_MESSAGE if "reason" in details else set()) | (AS_USUAL if details.get("as_expected") else set())
     figures = {name: value for name, value in details.items() if name not in hidden and isinstance(value, int | float | str)}
+    if incidents(result):  # they have their own evidence and pictures
+        return Section(result, figures, (), "", "")
     path = str(details.get("counterexample") or details.get("run") or (result.subject if details.get("format") == "run" else ""))
     line = cast(int | None, details.get("line"))
     history = _read(path, line) if path else None
@@ -80,6 +83,11 @@ def section(result: Result) -> Section:
         line = history.lines[-1]
     data = "" if history is None else _as_json(data_of(history, line))
     return Section(result, figures, evidence, data, path)
+
+
+def incidents(result: Result) -> list[Mapping[str, object]]:
+    """Return the violations whose steps move pods between nodes."""
+    return [each for each in cast(Iterable[Mapping[str, object]], result.details.get("violations") or ()) if "start" in each]
 
 
 def _read(path: str, line: int | None) -> History | None:

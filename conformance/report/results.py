@@ -65,6 +65,16 @@ def _place(item: Mapping[str, object], result: Result) -> str:
     return f"line {item['line']}: " if file == result.subject else f"{printable(str(file))}:{item['line']}: "
 
 
+def event_of(result: Result) -> str:
+    """Return the event of a result about manifests, such as `drain`. It is empty for all other results."""
+    return str(result.details.get("event", "")) if result.kind == "manifests" else ""
+
+
+def title_of(result: Result) -> str:
+    """Return what tells a result from the others of its command."""
+    return ": ".join(filter(None, (result.subject, event_of(result))))
+
+
 def coloured(verdict: Verdict) -> str:
     """A verdict, eight characters wide, and in colour on a terminal."""
     text = verdict.value.upper().ljust(8)
