@@ -70,6 +70,11 @@ class Limits:
         self._time_limit_s, left, self._memory_limit_mb = state
         self._deadline = None if left is None else time.monotonic() + left
 
+    def within(self, seconds: float) -> Limits:
+        """Return the limits of a part of the work that may take this long at most."""
+        part = Limits(seconds, self._memory_limit_mb)
+        return self if self._deadline is not None and self._deadline < time.monotonic() + seconds else part
+
     def check(self) -> None:
         """Raise LimitReached if a limit is exceeded. Costs some microseconds: call it every few hundred events."""
         if self._deadline is not None and time.monotonic() > self._deadline:
