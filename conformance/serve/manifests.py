@@ -26,7 +26,12 @@ Handle = Callable[[Request], Response]
 
 def read_manifests(paths: Iterable[str]) -> list[Manifest]:
     """The objects in files and folders, in the order in which they are applied. Raises InvalidInput."""
-    return sorted(map(_addressed, files.read_manifests(paths, Limits(), is_recursive=False)), key=_rank)
+    return in_order(map(_addressed, files.read_manifests(paths, Limits(), is_recursive=False)))
+
+
+def in_order(manifests: Iterable[Manifest]) -> list[Manifest]:
+    """The objects in the order in which they are applied."""
+    return sorted(manifests, key=_rank)
 
 
 def apply(manifest: Manifest, handle: Handle, warn: Callable[[str], None] = note) -> None:

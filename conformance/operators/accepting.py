@@ -1,0 +1,64 @@
+"""`--accept GROUP`: adds a group to a plan. Only that text is inserted, so comments and layout stay."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+import yaml
+
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.operators.properties import GROUP_ID
+from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.verdict import InvalidInput
+
+OPTION, KEY = "--accept", "accept"
+
+
+def accept(file: str, groups: Iterable[str]) -> None:
+    """Add groups to a plan, unless it has them. Raises InvalidInput."""
+    plan = read_plan(file)
+    new = [group for group in dict.fromkeys(groups) if group not in plan.accepted]
+    for group in new:
+        if not GROUP_ID.fullmatch(group):
+            raise InvalidInput(OPTION, None, f"expected the id of a group, such as same_state-1a2b3c, got {group!r}")
+    try:
+        with open(file, encoding="utf-8-sig", newline="") as source:
+            text = source.read()
+        for group in new:
+            before, text = yaml.safe_load(text), with_group(text, group)
+            if yaml.safe_load(text) != before | {KEY: [*(before.get(KEY) or ()), group]}:
+                raise yaml.YAMLError
+    except (yaml.YAMLError, ValueError):
+        raise InvalidInput(file, None, f"cannot change this file safely: add {', '.join(new)} to its list `{KEY}`") from None
+    if new:
+        with replacing(file, OPTION) as target:
+            target.write(text.encode())
+
+
+def with_group(text: str, group: str) -> str:
+    """The text of a plan with one more group."""
+    root = yaml.compose(text, yaml.SafeLoader)
+    newline = "\r\n" if "\r\n" in text else "\n"
+    key, value = next((pair for pair in root.value if pair[0].value == KEY), (None, None))
+    item = f'"{group}"' if root.flow_style else group  # a plan in JSON stays JSON
+    if key is None or value is None:
+        if root.flow_style:
+            return _inserted(text, root.start_mark.index + 1, f'"{KEY}": [{item}], ')
+        end, indent = root.end_mark.index, " " * root.value[0][0].start_mark.column
+        start = "" if text[:end].endswith("\n") else newline
+        return _inserted(text, end, f"{start}{indent}{KEY}:{newline}{indent}- {item}{newline}")
+    if not isinstance(value, yaml.SequenceNode):  # null
+        return f"{text[: value.start_mark.index]}{'' if value.value else ' '}[{item}]{text[value.end_mark.index :]}"
+    if not value.value:
+        return _inserted(text, value.start_mark.index + 1, item)
+    last = value.value[-1].end_mark.index
+    if value.flow_style:
+        return _inserted(text, last, f", {item}")
+    line_end = last + len(re.split(r"\r?\n", text[last:], maxsplit=1)[0])
+    dash = re.findall(r"^ *- ", text[:last], re.MULTILINE)[-1]
+    return _inserted(text, line_end, f"{newline}{dash}{item}")
+
+
+def _inserted(text: str, index: int, new: str) -> str:
+    return text[:index] + new + text[index:]

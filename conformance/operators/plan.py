@@ -1,0 +1,234 @@
+"""Reads a plan: the cluster that an operator needs, what a user does, and what must hold. A plan never starts a program."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple, cast, get_args
+
+from kubeproof.conformance.operators.harness.inputs import Step, Verb
+from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import unknown_key
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.manifests import Manifest, in_order, read_manifests
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Document, Origin, read_documents
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.node.stand_in import Rule
+
+KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept")
+VERBS = get_args(Verb)
+NODES_MAX = 50
+VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+LOADS_CODE = re.compile(
+    r"(LD|DYLD|BASH|GLIBC|OPENSSL|GIT|SSH|CGO|CARGO|RUSTUP|GEM|BUNDLE|CORECLR|COMPLUS|DOTNET|NPM|PIP|UV|LUA|ERL|XDG|ANSIBLE)_.*"
+    r"|(PYTHON(?!UNBUFFERED$|HASHSEED$)|PERL|RUBY|RUSTC|MALLOC_|PHP_INI).*|(|.*_)(JAVA|JVM|MAVEN|GRADLE|SBT)_.*(OPTS|OPTIONS|HOME|ARGS)"
+    r"|(|CLASS|GCONV_|LOC|NLS|NODE_|GO|F|CD)PATH|NODE_OPTIONS|GO(FLAGS|ROOT|BIN|TOOLCHAIN|PROXY|ENV|WORK|MODCACHE|CACHE|CACHEPROG|AUTH)"
+    r"|CC|CXX|RUSTFLAGS|MAKEFLAGS|MAKEFILES|HELM_PLUGINS|VIRTUAL_ENV|PHPRC|ENV|SHELL|SHELLOPTS|BASHOPTS|IFS|PS4|PROMPT_COMMAND|ZDOTDIR"
+    r"|EDITOR|VISUAL|PAGER|BROWSER|HOME|TMPDIR",
+    re.IGNORECASE,
+)
+"""Variables by which a loader, a shell, an interpreter or a build tool is told to run other code."""
+LEAVES_CLUSTER = re.compile(r"KUBECONFIG|KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT)|(HTTPS?|ALL)_PROXY", re.IGNORECASE)
+
+Field = tuple[str | int, ...]
+
+
+class Plan(NamedTuple):
+    """A plan that has been checked. `lines` has the line of each step."""
+
+    file: str
+    setup: tuple[Manifest, ...]
+    environment: Mapping[str, str]
+    nodes: int
+    images: tuple[Rule, ...]
+    steps: tuple[Step, ...]
+    lines: tuple[int | None, ...]
+    invariants: tuple[Invariant, ...]
+    accepted: frozenset[str]
+
+
+def read_plan(file: str) -> Plan:
+    """Read a plan and the files that it names. Raises InvalidInput with the file, the line and the field."""
+    if file == "-":
+        raise InvalidInput(file, None, "expected the file of a plan: it names others relative to itself")
+    documents = [*read_documents(file, Limits())]
+    if len(documents) != 1:
+        raise InvalidInput(file, None, f"expected a plan, which is one YAML document, got {len(documents)}")
+    reader = _Reader(file, documents[0].origin)
+    reader.require_unique_keys((), documents[0])
+    return reader.plan(documents[0].value)
+
+
+class _Reader(NamedTuple):
+    file: str
+    origin: Origin
+
+    def plan(self, value: Any) -> Plan:
+        if not isinstance(value, dict) or "apiVersion" in value:
+            raise self.invalid(
+                (), f"expected a plan with `steps`, got {'a manifest' if isinstance(value, dict) else _got(value)}"
+            )
+        for key in value:
+            if key not in KEYS:
+                raise self.invalid((key,), unknown_key(key, KEYS))
+        setup = tuple(
+            in_order(manifest for field, each in self.items(value, "setup") for manifest in self.manifests(field, each))
+        )
+        steps = tuple(self.step(field, each) for field, each in self.items(value, "steps"))
+        if not steps:
+            raise self.invalid(("steps",), "expected at least one step, such as `- create: widget.yaml`")
+        kinds = [*KINDS, *(kind for each in (*setup, *steps) for kind in _defined_by(each.value))]
+        invariants = read_invariants(
+            value.get("invariants"), self.file, lambda *keys: self.origin.line_of("invariants", *keys), taken=PROPERTIES
+        )
+        nodes = value.get("nodes", 3)
+        if type(nodes) is not int or not 1 <= nodes <= NODES_MAX:
+            raise self.invalid(("nodes",), f"expected a number from 1 to {NODES_MAX}, got {_got(nodes)}")
+        return Plan(
+            self.file,
+            setup,
+            self.environment(value.get("environment")),
+            nodes,
+            tuple(self.rule(field, each) for field, each in self.items(value, "images")),
+            steps,
+            tuple(self.origin.line_of("steps", number) for number in range(len(steps))),
+            tuple(each.resolved(kinds) for each in invariants),
+            frozenset(self.group(field, each) for field, each in self.items(value, "accept")),
+        )
+
+    def invalid(self, field: Field, problem: str) -> InvalidInput:
+        path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in field).removeprefix(".")
+        return InvalidInput(self.file, self.origin.line_of(*field), f"{path}: {problem}" if path else problem)
+
+    def require_unique_keys(self, field: Field, document: Document) -> None:
+        """Of two equal keys YAML keeps the last, so a step or an invariant would be dropped without a word."""
+        keys = set()
+        for key, member in document.members():
+            if key in keys:
+                raise self.invalid((*field, key), "expected this key once")
+            keys.add(key)
+            self.require_unique_keys((*field, key), member)
+
+    def items(self, plan: Mapping[str, Any], key: str) -> list[tuple[Field, Any]]:
+        if not isinstance(value := plan.get(key), list | None):
+            raise self.invalid((key,), f"expected a list, got {_got(value)}")
+        return [((key, number), each) for number, each in enumerate(value or ())]
+
+    def text(self, field: Field, value: Any, expected: str) -> str:
+        if not (isinstance(value, str) and value and "\0" not in value):
+            raise self.invalid(field, f"expected {expected}, got {_got(value)}")
+        return value
+
+    def path(self, field: Field, value: Any) -> str:
+        path = os.path.join(os.path.dirname(self.file) or os.curdir, self.text(field, value, "the name of a file or folder"))
+        if not (os.path.isfile(path) or os.path.isdir(path)):
+            raise self.invalid(field, f"expected a file or folder, relative to the plan, but there is no {path}")
+        return path
+
+    def manifests(self, field: Field, value: Any) -> list[Manifest]:
+        if isinstance(value, dict):
+            return [Manifest(self.object(field, value), Origin(self.file, self.origin.line_of(*field)))]
+        return read_manifests([self.path(field, value)])
+
+    def environment(self, value: Any) -> dict[str, str]:
+        if not isinstance(value, dict | None):
+            raise self.invalid(("environment",), f"expected names with values, got {_got(value)}")
+        found = {}
+        for name, given in (value or {}).items():
+            field = ("environment", name)
+            if not VARIABLE.fullmatch(name):
+                raise self.invalid(field, "expected a name of letters, digits and _")
+            if LOADS_CODE.fullmatch(name):
+                raise self.invalid(
+                    field, f"a plan may not choose code to run: put it into the command, as `env {name}=... COMMAND`"
+                )
+            if LEAVES_CLUSTER.fullmatch(name):
+                raise self.invalid(field, "a plan may not direct the operator to another server")
+            if not isinstance(given, str | int | float) or "\0" in str(given):
+                raise self.invalid(field, f"expected a text, got {_got(given)}")
+            found[name] = given if isinstance(given, str) else json.dumps(given)
+        return found
+
+    def rule(self, field: Field, value: Any) -> Rule:
+        try:
+            return Rule.parse(self.text(field, value, "PATTERN=BEHAVIOR"))
+        except ValueError as error:
+            raise self.invalid(field, str(error)) from None
+
+    def group(self, field: Field, value: Any) -> str:
+        if not (isinstance(value, str) and GROUP_ID.fullmatch(value)):
+            raise self.invalid(field, f"expected the id of a group, such as same_state-1a2b3c, got {_got(value)}")
+        return value
+
+    def step(self, field: Field, value: Any) -> Step:
+        if not isinstance(value, dict) or len(value) != 1:
+            raise self.invalid(field, f"expected exactly one of {', '.join(VERBS)}, got {_got(value)}")
+        [(verb, given)] = value.items()
+        if verb not in VERBS:
+            raise self.invalid((*field, verb), unknown_key(verb, VERBS))
+        read = self.lost if verb.startswith("lose-") else self.object
+        return Step(cast(Verb, verb), read((*field, verb), given))
+
+    def object(self, field: Field, value: Any) -> Object:
+        if isinstance(value, str):
+            manifests = self.manifests(field, value)
+            if len(manifests) != 1:
+                raise self.invalid(field, f"expected one object in {value}, got {len(manifests)}")
+            return manifests[0].value
+        if not isinstance(value, dict):
+            raise self.invalid(field, f"expected an object or the name of its file, got {_got(value)}")
+        metadata = value["metadata"] if isinstance(value.get("metadata"), dict) else {}
+        self.text((*field, "apiVersion"), value.get("apiVersion"), "a group and version")
+        self.name((*field, "kind"), value.get("kind"))
+        self.name((*field, "metadata", "name"), metadata.get("name"))
+        self.name((*field, "metadata", "namespace"), metadata.get("namespace") or "default")
+        return value
+
+    def name(self, field: Field, value: Any) -> str:
+        if re.search(r"[/?#%\s]", self.text(field, value, "a name")):
+            raise self.invalid(field, f"expected a name, got {_got(value)}")
+        return str(value)
+
+    def lost(self, field: Field, value: Any) -> Object:
+        """Read the pod that is lost, or the node: by its name, or by a pod on it."""
+        is_node = field[-1] == "lose-node"
+        keys = ("name", "pod", "selector") if is_node else ("name", "selector")
+        for key in value if isinstance(value, dict) else ():
+            if key not in (*keys, "namespace"):
+                raise self.invalid((*field, key), unknown_key(key, (*keys, "namespace")))
+        given = [key for key in keys if key in value] if isinstance(value, dict) else []
+        if len(given) != 1:
+            raise self.invalid(field, f"expected exactly one of {', '.join(keys)}, got {_got(value)}")
+        [key] = given
+        if is_node and key == "name":
+            return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": self.name((*field, key), value[key])}}
+        metadata: Object = {"namespace": self.name((*field, "namespace"), value.get("namespace", "default"))}
+        if key != "selector":
+            metadata["name"] = self.name((*field, key), value[key])
+        elif isinstance(labels := value[key], dict) and labels and all(isinstance(each, str) for each in labels.values()):
+            metadata["labels"] = labels
+        else:
+            raise self.invalid((*field, key), f"expected labels with texts as values, got {_got(labels)}")
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata}
+
+
+def _defined_by(value: Object) -> Iterator[Kind]:
+    """The kind that a CustomResourceDefinition defines. One that is incomplete is reported when it is applied."""
+    match value:
+        case {"kind": "CustomResourceDefinition", "spec": {"group": str(group), "names": names, "versions": [*versions]}}:
+            for version in versions:
+                match names, version:
+                    case {"kind": str(kind), "plural": str(plural)}, {"name": str(name)}:
+                        short = names.get("shortNames")
+                        yield Kind(
+                            group, name, kind, plural, short_names=tuple(map(str, short)) if isinstance(short, list) else ()
+                        )
+
+
+def _got(value: Any) -> str:
+    return "nothing" if value is None else json.dumps(value, ensure_ascii=False)[:60]
