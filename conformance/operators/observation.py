@@ -1,0 +1,120 @@
+"""What the oracles compare of a run: its normalised states, and what was created, deleted and rewritten on the way."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness import record as raw
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record, Write
+from kubeproof.conformance.operators.masks import Place
+from kubeproof.conformance.operators.states import OF_SETUP, Normaliser, RandomNames, State, is_derived
+from kubeproof.conformance.systems.kubernetes.sentences import named
+from kubeproof.impl.apiserver.strategy import Object
+
+CREATED, DELETED = "created", "deleted"
+
+
+class Rewrite(NamedTuple):
+    """The operator has replaced a text outside of the status and the metadata."""
+
+    place: Place
+    old: str
+    new: str
+
+
+class Observer:
+    """Follows the writes of one run."""
+
+    def __init__(self, random_names: RandomNames, literal: str) -> None:
+        self.normaliser = Normaliser(random_names, literal)
+        self.authored: set[str] = set()
+        """The objects that the operator or the plan has written. The others follow from these."""
+        self._initial: dict[Key, Object | None] = {}
+
+    def follow(self, write: Write) -> None:
+        """Take note of a write."""
+        self._initial.setdefault(write.key, write.old)
+        self.normaliser.observe(subject_of(write))
+        if write.actor in (OPERATOR, USER):
+            name = self.normaliser.name(subject_of(write))
+            self.authored |= {name, name + OF_SETUP}
+
+    def state(self, state: raw.State) -> State:
+        """Normalise the state after the writes so far."""
+        return self.normaliser.state((self._initial.get(key), value) for key, value in state.items())
+
+
+class Observation(NamedTuple):
+    """A run in normalised form.
+
+    `counts` says how often each name was CREATED and DELETED. `undone` has what a former leader has created and has not lasted,
+    `newer` the objects that were deleted in place of a predecessor.
+    """
+
+    states: Sequence[State | None]
+    authored: frozenset[str]
+    counts: Mapping[tuple[str, str], int]
+    undone: frozenset[str]
+    newer: frozenset[str]
+    rewrites: Sequence[Rewrite]
+
+    @classmethod
+    def of(cls, record: Record, random_names: RandomNames, literal: str) -> Observation:
+        """Normalise a record."""
+        observer, states, followed = Observer(random_names, literal), [], 0
+        for step, state in enumerate((*record.states, None)):
+            while followed < len(record.writes) and (record.writes[followed].step <= step or step == len(record.states)):
+                observer.follow(record.writes[followed])
+                followed += 1
+            states.append(None if state is None else observer.state(state))
+        normaliser = observer.normaliser
+        counts, undone = _counts(record.writes, normaliser, observer.authored)
+        newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
+        return cls(states[:-1], frozenset(observer.authored), counts, undone, newer, [*_rewrites(record.writes, normaliser)])
+
+
+def subject_of(write: Write) -> Object:
+    """The object after a write, or before its deletion."""
+    return write.new or write.old or {}
+
+
+def _counts(
+    writes: Sequence[Write], normaliser: Normaliser, authored: set[str]
+) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
+    """Count creations and deletions, except for two that no operator can avoid, and their dependents.
+
+    A cache may still have an owner that is deleted, and the garbage collector removes what is created for it. And nothing fences
+    a former leader, whose successor can only remove what it creates.
+    """
+    counts: Counter[tuple[str, str]] = Counter()
+    removed = {write.old["metadata"]["uid"] for write in writes if write.old and not write.new}
+    deleted: set[str] = set()
+    excused: set[str] = set()
+    undone, leader = set(), 0
+    for write in writes:
+        value, leader = subject_of(write), max(leader, write.replica)
+        metadata, name = value["metadata"], normaliser.name(value)
+        if not write.new or "deletionTimestamp" in metadata:
+            deleted.add(metadata["uid"])
+        if not write.old and any(owner["uid"] in deleted | excused for owner in metadata.get("ownerReferences") or ()):
+            excused.add(metadata["uid"])
+        elif not write.old and 0 < write.replica < leader and metadata["uid"] in removed:
+            excused.add(metadata["uid"])
+            undone.add(name)
+        if not (write.old and write.new) and metadata["uid"] not in excused and not is_derived(value):
+            # The names that built-in controllers choose depend on which templates they have observed.
+            counted = name if name in authored else named(value["kind"], "*")
+            counts[CREATED if write.new else DELETED, counted] += 1
+    return counts, frozenset(undone)
+
+
+def _rewrites(writes: Sequence[Write], normaliser: Normaliser) -> Iterator[Rewrite]:
+    for write in writes:
+        if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
+            before, after = normaliser.fields(write.old), normaliser.fields(write.new)
+            for path, old in before.items():
+                new = after.get(path)
+                if isinstance(old, str) and isinstance(new, str) and old != new and path[0] not in ("status", "metadata"):
+                    yield Rewrite((normaliser.name(write.new), path), old, new)

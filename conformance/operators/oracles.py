@@ -1,0 +1,197 @@
+"""The oracles: what is wrong in a test, compared with the fault-free runs. Tests with the same effect get the same id."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.operators import properties
+from kubeproof.conformance.operators.harness.inputs import Fault, Step
+from kubeproof.conformance.operators.harness.record import Denied, Record
+from kubeproof.conformance.operators.masks import Difference
+from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.operators.states import OF_SETUP, State, Value, shown
+from kubeproof.conformance.systems.kubernetes.sentences import listed
+
+NAMED = 2
+"""An effect names this many objects or fields, and counts the others."""
+VALUE_LENGTH_MAX = 40
+
+
+class Finding(NamedTuple):
+    """A violated property. `step` is where it shows, or None if it is about the whole test."""
+
+    id: str
+    property: str
+    effect: str
+    step: int | None = None
+    differences: Sequence[Difference] = ()
+
+    @classmethod
+    def of(cls, property_: str, signature: Iterable[str], effect: str, step: int | None = None) -> Finding:
+        """Numbers are no part of the id: whether pod web-1 or web-2 is missing depends on the fault."""
+        return cls(properties.group_id(property_, (re.sub(r"\d+", "N", each) for each in signature)), property_, effect, step)
+
+
+class Oracles(NamedTuple):
+    """Checks the tests of a plan with these steps."""
+
+    steps: Sequence[Step]
+    reference: Reference
+
+    def check(self, record: Record, broken: Mapping[str, int]) -> tuple[list[Finding], list[str]]:
+        """The findings of a test, causes before their consequences, and notes about differences that cannot matter.
+
+        `broken` has the plan's invariants that were violated, each with the step.
+        """
+        reference = self.reference
+        run = Observation.of(record, reference.random_names, reference.literal)
+        faults = happened(record)
+        found = [*ending_of(record), *(invariant(name, step) for name, step in broken.items())]
+        if newer := sorted(run.newer - reference.newer):
+            effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
+            found.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
+        notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
+        for step, state in enumerate(run.states):
+            if state is not None:
+                wrong, harmless = self.of_state(faults, step, state, run.authored)
+                found += [wrong] if wrong else []
+                notes += harmless
+        if record.ending.reason == "step-rejected":
+            step = record.ending.step
+            found.append(Finding.of(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
+        explained = {each.object for finding in found for each in finding.differences if not each.path}
+        found += self._of_counts(run, explained)
+        if places := sorted({*reference.regenerated_in(run)} - reference.regenerated):
+            fields = [f"{shown(path)} of {name}" for name, path in places]
+            found.append(Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_some(fields)} anew"))
+        denied = [each for each in record.denied if not faults or each not in reference.denied]
+        if requests := sorted({request_of(each) for each in denied if each.resource != "events"}):
+            found.append(Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {listed(requests)}"))
+        return found, sorted(set(notes))
+
+    def of_state(
+        self, faults: Sequence[Fault], step: int, state: State, authored: Iterable[str]
+    ) -> tuple[Finding | None, list[str]]:
+        """What is wrong in the state after a step, and notes. `authored` has the objects that the operator has written."""
+        wrong, notes = [], []
+        for each in self.reference.expected[step].differences(state):
+            if each.is_harmless:
+                notes.append(f"{shown(each.path)} of {each.object} differs")
+            elif any(self._is_left_by_skipped_step(each, fault, step) for fault in faults):
+                notes.append(f"{each.object} is missing if the operator never observes the step that causes it")
+            else:
+                wrong.append(each)
+        if not wrong:
+            return None, notes
+        # What built-in controllers make of a wrong object, and the status of a wrong spec, are consequences.
+        known = self.reference.authored.union(authored)
+        causes = [each for each in wrong if each.object in known] or wrong
+        causes = [each for each in causes if each.path[:1] != ("status",)] or causes
+        effect = f"{f'after step {step}' if step else 'before the first step'}, {_some([*dict.fromkeys(map(_effect, causes))])}"
+        finding = Finding.of(properties.SAME_STATE, map(_signature, causes), effect, step)
+        return finding._replace(differences=sorted(wrong, key=lambda each: each not in causes)), notes
+
+    def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
+        """Whether a missing object is only a remainder of a step that the fault has joined with the next one.
+
+        An example is the claim of a pod that was added and removed. What the operator makes for a new object is no remainder,
+        unless the next step deletes something.
+        """
+        if difference.path or fault.span == 1 or step <= fault.step:
+            return False
+        before, skipped = (self.reference.expected[each].shapes.get(difference.object) for each in (fault.step - 1, fault.step))
+        least, most = (max(each.counts) if each else 0 for each in (before, skipped))
+        if not 0 < int(difference.expected or 0) - int(difference.got or 0) <= most - least:
+            return False
+        first, second = self.steps[fault.step - 1 : fault.step + 1]
+        is_new = first.verb == "create" or (
+            first.verb == "apply" and _target(first) not in map(_target, self.steps[: fault.step - 1])
+        )
+        return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
+
+    def _of_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
+        usual = self.reference.counts
+        for what, property_ in ((CREATED, properties.NO_EXTRA_CREATION), (DELETED, properties.NO_EXTRA_DELETION)):
+            extra = sorted(
+                name for (verb, name), count in run.counts.items() if verb == what and count > usual.get((what, name), 0)
+            )
+            causes = [name for name in extra if name in run.authored] or extra
+            if names := [name for name in causes if name not in explained]:
+                texts = [
+                    f"{name} is {what} {_times(run.counts[what, name])}, without the fault {_times(usual.get((what, name), 0))}"
+                    for name in names
+                ]
+                yield Finding.of(property_, names, _some(texts))
+            explained = explained | {*extra}  # what is created once more is also deleted once more
+
+
+def happened(record: Record) -> tuple[Fault, ...]:
+    """The faults of a test that have reached their points."""
+    return tuple(fault for fault, position in zip(record.test.faults, record.reached, strict=False) if position is not None)
+
+
+def invariant(name: str, step: int) -> Finding:
+    """The finding that an invariant of the plan is violated."""
+    return Finding.of(name, (), f"the invariant {name} is violated in step {step}", step)
+
+
+def ending_of(record: Record) -> Iterator[Finding]:
+    """The finding that the operator has exited, has not started again, or has not converged."""
+    reason, step, message, _ = record.ending
+    if reason in ("exit", "no-start", "no-convergence"):
+        yield Finding.of(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
+
+
+def request_of(denied: Denied) -> str:
+    """A verb and a resource, as `kubectl auth can-i` takes them."""
+    resource, slash, part = denied.resource.partition("/")
+    return f"{denied.verb} {resource}{'.' * bool(denied.group)}{denied.group}{slash}{part}"
+
+
+def value_of(difference: Difference, value: Value | None) -> str:
+    """One side of a difference. The data of Secrets are hidden, as `kubectl diff` hides them: the setup may have real ones."""
+    if value is None:
+        return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
+    if difference.object.startswith("Secret ") and difference.path[0] == "data" and value:
+        return f"<hidden, {'expected' if value == difference.expected else 'different'}>"
+    return value if isinstance(value, str) and value else json.dumps(value)
+
+
+def _effect(difference: Difference) -> str:
+    name, path, expected, got, original = difference
+    if original:
+        return f"{shown(path)} of {name} disagrees with {original}"
+    if path:
+        values = [" ".join(value_of(difference, each).split()) for each in (got, expected)]
+        is_short = max(map(len, values)) <= VALUE_LENGTH_MAX
+        return f"{shown(path)} of {name} " + (f"is {values[0]}, not {values[1]}" if is_short else "differs")
+    if not got or not expected:
+        return f"{name} {'exists, but should not' if got else 'is missing'}"
+    return f"there are {got} of {name}, not {expected}"
+
+
+def _signature(difference: Difference) -> str:
+    """What accepting a group accepts: this field with this word, or with any value that is no word, such as a number."""
+    name, path, expected, got, original = difference
+    if not path:
+        return f"{name} {'more' if int(got or 0) > int(expected or 0) else 'fewer'}"
+    is_word = got is None or (not name.startswith("Secret ") and re.fullmatch(r"[A-Z][a-z]+([A-Z][a-z]+)*|[a-z]{1,7}", str(got)))
+    return f"{name} {shown(path)} {got if is_word else original}"
+
+
+def _target(step: Step) -> tuple[object, ...]:
+    metadata = step.value["metadata"]
+    return step.value["kind"], metadata.get("namespace") or "default", metadata.get("name")
+
+
+def _some(texts: Sequence[str]) -> str:
+    more = f" (and {len(texts) - NAMED} more)" if len(texts) > NAMED else ""
+    return ("; " if any("," in each for each in texts[:NAMED]) else " and ").join(texts[:NAMED]) + more
+
+
+def _times(count: int) -> str:
+    return {0: "never", 1: "once", 2: "twice"}.get(count, f"{count} times")

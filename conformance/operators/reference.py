@@ -1,0 +1,73 @@
+"""What an operator does without faults, learnt from its runs. Each test is compared with this."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.record import Denied, Record
+from kubeproof.conformance.operators.masks import RANDOM_MIN, Expected, Place
+from kubeproof.conformance.operators.observation import Observation, Observer, subject_of
+from kubeproof.conformance.operators.states import RandomNames, State
+
+
+class Reference(NamedTuple):
+    """The expected state before the first step and after each, and the most that any fault-free run has done.
+
+    `literal` is the text of the plan's steps. `regenerated` has the random values that change without a fault, too.
+    """
+
+    literal: str
+    random_names: RandomNames = RandomNames()
+    expected: Sequence[Expected] = ()
+    authored: frozenset[str] = frozenset()
+    counts: Mapping[tuple[str, str], int] = {}
+    newer: frozenset[str] = frozenset()
+    regenerated: frozenset[Place] = frozenset()
+    denied: frozenset[Denied] = frozenset()
+
+    @classmethod
+    def learnt(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:
+        """Learn from runs in which no fault has happened. The first must be complete; others may have ended early."""
+        names = RandomNames.learnt([_names(record, literal) for record in records])
+        runs = [Observation.of(record, names, literal) for record in records]
+        states: list[tuple[list[State], list[State]]] = [([], []) for _ in records[0].states]
+        counts: Counter[tuple[str, str]] = Counter()
+        for record, run in zip(records, runs, strict=True):
+            counts |= Counter(run.counts)
+            is_late = record is not records[0] and record.longest_silence_s > patience_s
+            for step, state in enumerate(run.states):
+                if state is not None:
+                    states[step][is_late].append(state)
+        found = cls(
+            literal,
+            names,
+            [Expected.learnt(*each) for each in states],
+            frozenset(name for run in runs for name in run.authored),
+            counts,
+            frozenset(name for run in runs for name in run.newer),
+            denied=frozenset(each for record in records for each in record.denied),
+        )
+        return found._replace(regenerated=frozenset(place for run in runs for place in found.regenerated_in(run)))
+
+    def regenerated_in(self, run: Observation) -> Iterator[Place]:
+        """The fields in which the operator has replaced a random value, such as a password, by another. Masks hide that."""
+        for (name, path), old, new in run.rewrites:
+            masks = [each.shapes[name].masks.get(path) for each in self.expected if name in each.shapes]
+            parts = [part for mask in masks if mask for part in mask.random_parts(old)]
+            if any(len(part) >= RANDOM_MIN and part not in new for part in parts):
+                yield name, path
+
+    def masks(self) -> list[str]:
+        """Everything that is masked, in words."""
+        names = [f"names of the kind {kind} that match {pattern}" for kind, pattern in self.random_names.patterns]
+        return [*names, *sorted({text for each in self.expected for text in each.described()})]
+
+
+def _names(record: Record, literal: str) -> set[tuple[str, str]]:
+    observer, found = Observer(RandomNames(), literal), set()
+    for write in record.writes:
+        observer.follow(write)
+        found.add((subject_of(write)["kind"], observer.normaliser.short_name(subject_of(write))))
+    return found

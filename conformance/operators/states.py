@@ -1,0 +1,233 @@
+"""States in a form that can be compared between runs: without the uids, times, addresses and names that each run makes up.
+
+Such a value is replaced by what it refers to, not dropped. So a reference to a deleted object still differs from one to its
+successor.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import time
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.sentences import named
+from kubeproof.impl.apiserver.strategy import Object
+
+Path = tuple[str, ...]
+Value = str | int | float | bool
+Fields = dict[Path, Value]
+State = dict[str, list[Fields]]
+"""The objects by name. Those with generated names share one, such as `pod web-*`."""
+
+TIME, CURRENT, EARLIER = "<time>", "<current generation>", "<earlier generation>"
+OF_SETUP = " of the setup"
+"""Ends the name of an object that existed before the operator started. A state has only what has changed in it."""
+DAY_S = 86_400
+ORDERED = frozenset({"args", "command"})
+"""All other lists are compared as sets, since many are made from Go's maps, in any order."""
+IDENTIFYING = ("name", "type", "key", "mountPath", "containerPort", "port")
+ASSIGNED = re.compile(
+    r"nodeName|hostIPs?|(healthCheckN|n)odePort|containerID|.*/selected-node|.*resource-?version", re.IGNORECASE
+)
+"""Keys of what the cluster assigns in the order of requests."""
+OMITTED = frozenset(
+    {"apiVersion", "kind", "metadata.uid", "metadata.resourceVersion", "metadata.generation", "metadata.managedFields"}
+)
+MAPS = frozenset({"status", "annotations", "labels", "data"})
+"""These mean the same empty as absent, unlike `emptyDir` or a selector."""
+
+_DATE = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[+-]\d\d:?\d\d)?(?: UTC)?"
+_TIMES = re.compile(rf"{_DATE}|(?<![\w.])(?P<epoch>\d{{10}})(?:\d{{3}}){{0,3}}(?:\.\d+)?(?!\w)")
+_TOKEN_VOLUME = re.compile(r"kube-api-access-\w{5}")
+_WORD = re.compile(r"[a-z0-9]+")
+
+
+class RandomNames(NamedTuple):
+    """Names that an operator makes up itself, without generateName: patterns such as `web-*`, and the names that are fixed."""
+
+    patterns: tuple[tuple[str, str], ...] = ()
+    """Each with its kind."""
+    fixed: frozenset[tuple[str, str]] = frozenset()
+
+    @classmethod
+    def learnt(cls, runs: Sequence[set[tuple[str, str]]]) -> RandomNames:
+        """Learn from the kinds and names in fault-free runs. A word that only one run uses is random."""
+        words = Counter(word for run in runs for word in {word for _, name in run for word in _WORD.findall(name)})
+        found: Counter[tuple[str, str]] = Counter()
+        for run in runs:
+            found.update(
+                {(kind, _WORD.sub(lambda word: word[0] if words[word[0]] > 1 else "*", name)) for kind, name in run} - run
+            )
+        fixed = frozenset(each for each, count in Counter(each for run in runs for each in run).items() if count > 1)
+        patterns = [each for each, count in found.items() if count > 1]
+        return cls(tuple(sorted(patterns, key=lambda each: (each[1].count("*"), each))), fixed)
+
+    def pattern_of(self, kind: str, name: str) -> str:
+        """The most specific pattern that a name matches, or else the name."""
+        for its_kind, pattern in self.patterns if (kind, name) not in self.fixed else ():
+            if its_kind == kind and re.fullmatch(re.escape(pattern).replace(r"\*", "[a-z0-9*]+"), name):
+                return pattern
+        return name
+
+
+class Normaliser:
+    """Normalises the objects of one run. It must `observe` each version of each object first.
+
+    `literal` is the text of the plan's steps: a time that it contains is the user's, and is compared.
+    """
+
+    def __init__(self, random_names: RandomNames, literal: str = "") -> None:
+        self._random_names, self._literal = random_names, literal
+        self._aliases: dict[str, str] = {}
+        self._known: re.Pattern[str] | None = None
+        self._names: dict[tuple[str, str], str] = {}
+
+    def observe(self, value: Object) -> None:
+        """Remember the name, the uid and the addresses of an object."""
+        name = self.name(value)
+        for text, what in _identifiers(value):
+            if text not in self._aliases or what == "address":  # addresses are used again
+                self._alias(text, f"<{what} of {name}>")
+
+    def short_name(self, value: Object) -> str:
+        """The name in the metadata, with `*` for its random part."""
+        kind, metadata = value["kind"], value["metadata"]
+        name, prefix = metadata.get("name") or "", metadata.get("generateName") or ""
+        if (kind, name) not in self._names or not name:
+            # The server shortens the prefix to 58 characters, and adds five (k8s.io/apiserver, pkg/storage/names).
+            is_generated = prefix and (not name or name[:-5] == prefix[:58])
+            plain = self._text(prefix) + "*" if is_generated else self._text(name)
+            self._names[kind, name] = alias = self._random_names.pattern_of(kind, plain)
+            if name and (is_generated or alias != plain):
+                self._alias(name, alias)
+        return self._names[kind, name]
+
+    def name(self, value: Object) -> str:
+        """The kind, the namespace and the name."""
+        return named(value["kind"], self.short_name(value), self._text(value["metadata"].get("namespace") or ""))
+
+    def state(self, objects: Iterable[tuple[Object | None, Object | None]]) -> State:
+        """The state that objects make up. Each is given as it was after the setup and as it is now; None stands for absent."""
+        pairs = [*objects]
+        alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_identifiers(now)))}
+        found: State = {}
+        for initial, now in pairs:
+            if now and not initial and not is_derived(now):
+                found.setdefault(self.name(now), []).append(self.fields(now, alive))
+            elif initial and not is_derived(initial) and (changes := self._changes(initial, now, alive)):
+                found[self.name(initial) + OF_SETUP] = [changes]
+        return found
+
+    def fields(self, value: Object, alive: set[str] | None = None) -> Fields:
+        """The values of an object by their paths. With `alive`, identifiers that are not among them are marked as deleted."""
+        if value["kind"] == "Secret":
+            decoded = {key: base64.b64decode(text or "").decode("latin-1") for key, text in (value.get("data") or {}).items()}
+            value = {**value, "data": decoded}
+        if (value["apiVersion"], value["kind"]) == ("v1", "Node"):  # its status follows from the placement of pods
+            value = {**value, "status": None}
+        generation = value["metadata"].get("generation")
+
+        def normalised(part: Any, path: Path) -> Any:
+            key = path[-1] if path else ""
+            if ASSIGNED.fullmatch(key) and part:
+                return "<assigned>"
+            if isinstance(part, dict):
+                kept = {name: each for name, each in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}
+                return {self._text(name): normalised(each, (*path, name)) for name, each in kept.items()}
+            if isinstance(part, list):
+                return [normalised(each, path) for each in part]
+            if type(part) is int and path[0] == "status" and key.lower().endswith("generation"):
+                return CURRENT if part == generation else EARLIER
+            if type(part) in (int, float):
+                return TIME if part > 1e9 and self._text(str(part)) == TIME else part
+            return self._text(part, alive) if isinstance(part, str) else part
+
+        found = dict(_leaves(normalised(value, ()), ()))
+        found.pop(("metadata", "name"), None)
+        return found
+
+    def _changes(self, initial: Object, now: Object | None, alive: set[str]) -> Fields:
+        if now is None:
+            return {("exists",): False}
+        before, after = self.fields(initial, {*alive, *dict(_identifiers(initial))}), self.fields(now, alive)
+        return {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()}
+
+    def _alias(self, text: str, alias: str) -> None:
+        if text not in self._aliases:
+            self._known = None
+        self._aliases[text] = alias
+
+    def _text(self, text: str, alive: set[str] | None = None) -> str:
+        if len(text) < 5:
+            return text
+        if self._known is None:
+            known = "|".join(map(re.escape, sorted(self._aliases, key=len, reverse=True))) or "(?!)"
+            self._known = re.compile(rf"(?<![A-Za-z0-9])(?:{known})(?![A-Za-z0-9])")
+        text = self._known.sub(lambda it: self._aliases[it[0]] + ("" if alive is None or it[0] in alive else " (deleted)"), text)
+        return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text))
+
+    def _time(self, found: re.Match[str]) -> str:
+        is_number = found["epoch"] and abs(int(found["epoch"]) - time.time()) > DAY_S
+        return found[0] if is_number or found[0] in self._literal else TIME
+
+
+def is_derived(value: Object) -> bool:
+    """Whether a built-in controller keeps this object as a history, a copy or an index of others."""
+    metadata = value["metadata"]
+    labels, owners = metadata.get("labels") or {}, {each["kind"] for each in metadata.get("ownerReferences") or ()}
+    match value["kind"]:
+        case "ControllerRevision":
+            return bool(owners & {"StatefulSet", "DaemonSet"})
+        case "ReplicaSet":
+            return "Deployment" in owners and not value["spec"].get("replicas")
+        case "ConfigMap":
+            return bool(metadata["name"] == "kube-root-ca.crt")
+        case "Endpoints":
+            return labels.get("endpoints.kubernetes.io/managed-by") == "endpoint-controller"
+        case "EndpointSlice":
+            return str(labels.get("endpointslice.kubernetes.io/managed-by")).endswith("-controller.k8s.io")
+    return False
+
+
+def shown(path: Path) -> str:
+    """A path as people write it: spec.containers[main].image."""
+    return "".join(key if key.startswith("[") else f".{key}" for key in path).removeprefix(".")
+
+
+def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
+    if uid := value["metadata"].get("uid"):
+        yield uid, "uid"
+    if value["apiVersion"] == "v1":
+        spec, status = value.get("spec") or {}, value.get("status") or {}
+        addresses = [*(spec.get("clusterIPs") or ()), *(each["ip"] for each in status.get("podIPs") or ())]
+        yield from ((each, "address") for each in addresses if each != "None")
+
+
+def _leaves(value: Any, path: Path) -> Iterator[tuple[Path, Value]]:
+    if isinstance(value, dict):
+        for key, each in value.items():
+            yield from _leaves(each, (*path, key))
+        if not value and path and path[-1] not in MAPS:
+            yield path, "{}"
+    elif isinstance(value, list):
+        items = value if path[-1] in ORDERED else sorted(value, key=lambda each: json.dumps(each, sort_keys=True))
+        if all(isinstance(each, dict) for each in items):
+            for key, each in zip(_keys(items), items, strict=True):
+                yield from _leaves(each, (*path, f"[{key}]"))
+        else:
+            yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
+    elif value is not None:
+        yield path, value
+
+
+def _keys(items: Sequence[dict[str, Any]]) -> Sequence[object]:
+    """What identifies the items of a list: a field that all have and in which all differ, or else their positions."""
+    for field in IDENTIFYING:
+        keys = [each.get(field) for each in items]
+        if all(isinstance(key, str | int) for key in keys) and len(set(keys)) == len(keys):
+            return keys
+    return range(len(items))

@@ -1,0 +1,316 @@
+"""The oracles on histories that are written by hand: what differs by itself raises no alarm, and masks hide nothing else."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import json
+import time
+from collections.abc import Callable, Iterable
+from random import Random
+from typing import Any
+from uuid import UUID
+
+import pytest
+
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, Write
+from kubeproof.conformance.operators.oracles import Finding, Oracles
+from kubeproof.conformance.operators.reference import Reference
+
+pytestmark = pytest.mark.fast
+
+DOWN = Fault("down", 1)
+DEADLINE = "2031-05-06T07:08:09Z"
+
+
+class History:
+    """The writes of one run, whose uids, names and times depend on a seed."""
+
+    def __init__(self, seed: int) -> None:
+        self.random = Random(seed)
+        self.writes: list[Write] = []
+        self.objects: dict[Key, Any] = {}
+        self.states: list[Any] = [{}]
+
+    def word(self, length: int = 12) -> str:
+        return "".join(self.random.choices("bcdfghjklmnpqrstvwxz2456789", k=length))
+
+    def now(self) -> str:
+        return f"2030-01-01T00:{self.random.randrange(60):02}:{self.random.randrange(60):02}Z"
+
+    def put(self, kind: str, name: str, metadata: Any = None, actor: str = OPERATOR, replica: int = 1, **fields: Any) -> Any:
+        metadata = {"generateName": name, **(metadata or {})} if name.endswith("-") else metadata or {}
+        key = Key(f"{kind.lower()}s", "default", name + self.word(5) * name.endswith("-"))
+        old = self.objects.get(key)
+        uid = old["metadata"]["uid"] if old else str(UUID(int=self.random.getrandbits(128)))
+        own = {"name": key.name, "namespace": "default", "uid": uid, "creationTimestamp": self.now()}
+        own["resourceVersion"] = str(self.random.randrange(1000))
+        self.objects[key] = new = {"apiVersion": "v1", "kind": kind, "metadata": own | metadata, **fields}
+        self.writes.append(Write(len(self.states), actor, "update", key, old, new, replica * (actor == OPERATOR)))
+        return new
+
+    def secret(self, name: str, **data: str) -> None:
+        self.put("Secret", name, data={key: base64.b64encode(text.encode()).decode() for key, text in data.items()})
+
+    def delete(self, value: Any, *, hits_newer_uid: bool = False) -> None:
+        key = Key(f"{value['kind'].lower()}s", "default", value["metadata"]["name"])
+        self.writes.append(Write(len(self.states), OPERATOR, "delete", key, self.objects.pop(key), None, 1, None, hits_newer_uid))
+
+    def end_step(self, *, is_skipped: bool = False) -> None:
+        self.states.append(None if is_skipped else {**self.objects})
+
+    def record(self, *faults: Fault) -> Record:
+        self.end_step()
+        ending = Ending("completed", len(self.states) - 1)
+        return Record(OperatorTest(faults), ending, (*self.states,), (*self.writes,), reached=(0,) * len(faults))
+
+
+Story = Callable[[History, bool], object]
+"""Writes a history, which is that of a test if the flag is set."""
+
+
+def recorded(story: Story, seed: int, *faults: Fault) -> Record:
+    history = History(seed)
+    story(history, bool(faults))
+    return history.record(*faults)
+
+
+def oracles_of(story: Story, verbs: Iterable[Any] = ("create",)) -> Oracles:
+    steps = [Step(verb, {"kind": "Shop", "metadata": {"name": "a"}, "spec": {"until": DEADLINE}}) for verb in verbs]
+    return Oracles(steps, Reference.learnt(json.dumps(steps), [recorded(story, seed) for seed in range(6)], 5))
+
+
+def findings(story: Story) -> list[Finding]:
+    """What is found in a test, which must be the same for all seeds."""
+    oracles = oracles_of(story)
+    found = [oracles.check(recorded(story, seed, DOWN), {})[0] for seed in range(10, 30)]
+    assert len({tuple(each.id for each in of_seed) for of_seed in found}) == 1
+    return found[0]
+
+
+def owned_by(owner: Any) -> Any:
+    return {"ownerReferences": [{"kind": owner["kind"], "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"]}]}
+
+
+def everything_that_varies(it: History, is_test: bool) -> None:
+    shop = it.put("Shop", "a", actor=USER)
+    pods = [
+        it.put("Pod", "a-", owned_by(shop), status={"podIPs": [{"ip": f"10.0.{n}.{it.random.randrange(99)}"}]}) for n in (1, 2)
+    ]
+    ports = [{"name": name, "nodePort": it.random.randrange(30000, 32000)} for name in ("a", "b")]
+    it.put("Service", "a", spec={"ports": ports[:: -1 if is_test else 1]})
+    password, job = it.word(), f"job-{it.word(6)}"
+    it.put("Job", job, {"labels": {f"run-{it.word()}": "x", "app": "a"}})
+    it.secret("a", password=password, key="\n".join(it.word(20) for _ in range(it.random.randrange(3, 9))))
+    it.put("ConfigMap", "a", data={"conf": f"size=2\nurl=db://a:{password}@db\n", "at": str(int(time.time()) + 9 * is_test)})
+    members = [f"{pod['metadata']['name']}={pod['status']['podIPs'][0]['ip']}" for pod in it.random.sample(pods, 2)]
+    status = {"members": members, "job": job, "took": it.random.random(), "id": str(UUID(int=it.random.getrandbits(128)))}
+    it.put("Shop", "a", {"generation": 3 + is_test}, status=status | {"observedGeneration": 3 + is_test, "since": it.now()})
+
+
+def test_what_varies_by_itself_is_masked_and_named() -> None:
+    assert findings(everything_that_varies) == []
+    assert oracles_of(everything_that_varies).reference.masks() == [
+        "names of the kind Job that match job-*",
+        "ConfigMap a: data.conf",
+        "Job job-*: random keys of metadata.labels",
+        "Secret a: data.key",
+        "Secret a: data.password",
+        "Shop a: status.id",
+        "Shop a: status.took",
+    ]
+
+
+def wrong_beside_a_random_word(it: History, is_test: bool) -> None:
+    it.put("ConfigMap", "a", data={"conf": f"token={it.word()},size={2 + is_test}"})
+
+
+def random_value_is_empty(it: History, is_test: bool) -> None:
+    it.secret("a", password="" if is_test else it.word())
+
+
+def random_value_is_absent(it: History, is_test: bool) -> None:
+    it.put("Shop", "a", status={} if is_test else {"id": it.word()})
+
+
+def copy_disagrees(it: History, is_test: bool) -> None:
+    it.secret("a", password=(password := it.word()))
+    it.secret("b", url=f"db://a:{it.word() if is_test else password}@db")
+
+
+def checksum_disagrees(it: History, is_test: bool) -> None:
+    it.secret("a", password=(password := it.word()))
+    it.put("Pod", "a", {"annotations": {"checksum": hashlib.sha256((password + "x" * is_test).encode()).hexdigest()}})
+
+
+def owner_is_a_predecessor(it: History, is_test: bool) -> None:
+    it.delete(old := it.put("Shop", "a"))
+    new = it.put("Shop", "a")
+    it.put("ConfigMap", "a", data={"owner": (old if is_test else new)["metadata"]["uid"]})
+
+
+def names_a_deleted_pod(it: History, is_test: bool) -> None:
+    it.delete(old := it.put("Pod", "a-"))
+    new = it.put("Pod", "a-")
+    it.put("Shop", "a", status={"primary": (old if is_test else new)["metadata"]["name"]})
+
+
+def one_more_random_name(it: History, is_test: bool) -> None:
+    for _ in range(1 + is_test):
+        it.put("Job", f"job-{it.word(6)}")
+
+
+def a_third_word(it: History, is_test: bool) -> None:
+    it.put("Shop", "a", status={"phase": "Failed" if is_test else it.random.choice(["Ready", "Updating"])})
+
+
+def status_is_stale(it: History, is_test: bool) -> None:
+    it.put("Shop", "a", {"generation": 2}, status={"observedGeneration": 2 - is_test})
+
+
+def time_of_the_user_is_lost(it: History, is_test: bool) -> None:
+    it.put("Job", "a", spec={"until": it.now() if is_test else DEADLINE})
+
+
+def arguments_are_swapped(it: History, is_test: bool) -> None:
+    it.put("Pod", "a", spec={"containers": [{"name": "cp", "args": ["from", "to"][:: -1 if is_test else 1]}]})
+
+
+def object_of_the_setup_is_changed(it: History, is_test: bool) -> None:
+    it.put("ConfigMap", "a", data={"k": "v"})
+    it.writes.clear()
+    it.put("ConfigMap", "a", data={"k": "w" if is_test else "v"})
+
+
+@pytest.mark.parametrize(
+    ("story", "effect"),
+    [
+        (wrong_beside_a_random_word, "data.conf of ConfigMap a is token="),
+        (random_value_is_empty, 'data.password of Secret a is "", not <hidden'),
+        (random_value_is_absent, "status.id of Shop a is absent"),
+        (copy_disagrees, "data.url of Secret b disagrees with data.password of Secret a"),
+        (checksum_disagrees, "metadata.annotations.checksum of pod a disagrees with data.password of Secret a"),
+        (owner_is_a_predecessor, "data.owner of ConfigMap a is <uid of Shop a> (deleted), not <uid of Shop a>"),
+        (names_a_deleted_pod, "status.primary of Shop a is a-* (deleted), not a-*"),
+        (one_more_random_name, "there are 2 of Job job-*, not 1"),
+        (a_third_word, "status.phase of Shop a is Failed"),
+        (status_is_stale, "status.observedGeneration of Shop a is <earlier generation>"),
+        (time_of_the_user_is_lost, f"spec.until of Job a is <time>, not {DEADLINE}"),
+        (arguments_are_swapped, "spec.containers[cp].args of pod a is "),
+        (object_of_the_setup_is_changed, "data.k of ConfigMap a of the setup is w, not unchanged"),
+    ],
+)
+def test_no_mask_hides_a_real_difference(story: Story, effect: str) -> None:
+    [finding] = findings(story)
+    assert finding.property == "same_state"
+    assert finding.effect.startswith(f"after step 1, {effect}")
+
+
+def test_a_missing_object_is_never_masked() -> None:
+    def story(it: History, is_test: bool) -> None:
+        if not is_test:
+            it.put("ConfigMap", "a")
+
+    runs = [recorded(story, 0), recorded(story, 1), recorded(lambda it, _: story(it, True), 2)]
+    oracles = Oracles([], Reference.learnt("", runs, 5))
+    assert [each.effect for each in oracles.check(runs[2], {})[0]] == ["after step 1, ConfigMap a is missing"]
+
+
+def test_messages_and_counters_are_notes() -> None:
+    def story(it: History, is_test: bool) -> None:
+        condition = {"type": "Ready", "status": "True", "message": "recovered" if is_test else "created"}
+        it.put("Shop", "a", status={"conditions": [condition], "retries": 2 * is_test})
+
+    assert oracles_of(story).check(recorded(story, 9, DOWN), {}) == (
+        [],
+        ["status.conditions[Ready].message of Shop a differs", "status.retries of Shop a differs"],
+    )
+
+
+def replaced(it: History, is_test: bool) -> None:
+    if is_test:
+        it.delete(it.put("Pod", "a"))
+    it.put("Pod", "a")
+
+
+def regenerated(it: History, is_test: bool) -> None:
+    for _ in range(1 + is_test):
+        it.secret("a", password=it.word())
+
+
+def successor_deleted(it: History, is_test: bool) -> None:
+    it.delete(it.put("Pod", "a"), hits_newer_uid=is_test)
+
+
+def deleted_twice(it: History, is_test: bool) -> None:
+    it.put("Pod", "a")
+    it.writes.clear()
+    it.delete(it.put("Pod", "a"))
+    if is_test:
+        it.writes.append(it.writes[-1])
+
+
+@pytest.mark.parametrize(
+    ("story", "property_"),
+    [
+        (replaced, "no_extra_creation"),
+        (regenerated, "no_value_regenerated"),
+        (successor_deleted, "no_newer_uid_deleted"),
+        (deleted_twice, "no_extra_deletion"),
+    ],
+)
+def test_harm_that_the_state_does_not_show(story: Story, property_: str) -> None:
+    assert [each.property for each in findings(story)] == [property_]
+
+
+def created_for_a_deleted_owner(it: History, is_test: bool) -> None:
+    it.delete(shop := it.put("Shop", "a"))
+    if is_test:
+        it.delete(it.put("Pod", "a", owned_by(shop)))
+
+
+def created_by_a_former_leader(it: History, is_test: bool) -> None:
+    it.put("Shop", "a", replica=1 + is_test)
+    if is_test:
+        it.delete(it.put("Pod", "a"))
+
+
+def rotated_anyway(it: History, is_test: bool) -> None:
+    for _ in range(2 + is_test):
+        it.secret("a", password=it.word())
+
+
+@pytest.mark.parametrize("story", [created_for_a_deleted_owner, created_by_a_former_leader, rotated_anyway])
+def test_what_no_operator_can_avoid_or_it_always_does(story: Story) -> None:
+    assert findings(story) == []
+
+
+@pytest.mark.parametrize(
+    ("verbs", "is_found"), [(("create", "patch"), True), (("patch",) * 2, False), (("create", "delete"), False)]
+)
+def test_only_the_remainder_of_an_unobserved_step_may_be_missing(verbs: tuple[str, str], is_found: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        if not is_test:
+            it.put("PersistentVolumeClaim", "a")
+        it.end_step(is_skipped=is_test)
+
+    found, notes = oracles_of(story, verbs).check(recorded(story, 9, DOWN._replace(span=2)), {})
+    assert (bool(found), bool(notes)) == (is_found, not is_found)
+
+
+def test_a_denied_request_belongs_to_the_simplest_test_that_has_it() -> None:
+    usual, recovering = Denied("list", "apps", "deployments", ""), Denied("update", "apps", "deployments/scale", "default")
+    run = History(0).record()._replace(denied=(usual, Denied("create", "", "events", "default")))
+    oracles = Oracles([], Reference.learnt("", [run], 5))
+    assert [each.effect for each in oracles.check(run, {})[0]] == ["RBAC denies the operator to list deployments.apps"]
+    test = History(1).record(DOWN)._replace(denied=(usual, recovering))
+    assert [each.effect for each in oracles.check(test, {})[0]] == ["RBAC denies the operator to update deployments.apps/scale"]
+
+
+def test_ids_are_stored_in_plans_and_never_change() -> None:
+    assert [findings(story)[0].id for story in (one_more_random_name, a_third_word, replaced)] == [
+        "same_state-563676",
+        "same_state-22e27e",
+        "no_extra_creation-90ae64",
+    ]
