@@ -20,6 +20,7 @@ import shutil
 import subprocess
 import sys
 from contextlib import ExitStack
+from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
 
@@ -101,7 +102,18 @@ def sessions() -> list[list[Example]]:
     return found
 
 
-@pytest.mark.parametrize("session", sessions(), ids=lambda session: f"{session[0].page}: {session[0].command[:50]}")
+def marked(session: list[Example]) -> object:
+    """kopf takes two seconds of processor time for each start."""
+    if not any("kopf run" in example.command for example in session):
+        return session
+    return pytest.param(
+        session, marks=[pytest.mark.slow, pytest.mark.skipif(not find_spec("kopf"), reason="no kopf is installed")]
+    )
+
+
+@pytest.mark.parametrize(
+    "session", [*map(marked, sessions())], ids=lambda session: f"{session[0].page}: {session[0].command[:50]}"
+)
 def test_session(session: list[Example], tmp_path: Path) -> None:
     for program in ("kubectl", "etcdctl"):
         if any(example.command.startswith(f"{program} ") for example in session) and shutil.which(program) is None:

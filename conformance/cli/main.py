@@ -21,6 +21,7 @@ from kubeproof.conformance.cli.explore import explore
 from kubeproof.conformance.cli.failover_time import failover_time
 from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.cli.interaction import interaction
+from kubeproof.conformance.cli.operator import operator
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written
 from kubeproof.conformance.cli.prove import prove, spec
 from kubeproof.conformance.cli.record import record
@@ -104,6 +105,7 @@ def cli() -> None:
       kubeproof bugs                                  check that each documented bug is found
       kubeproof replay counterexample.ndjson          reproduce a counterexample
       kubeproof schedule --cluster all.json --pod web  predict where a pod goes, and why not elsewhere
+      kubeproof operator plan.yaml -- ./manager       test an operator with crashes, stale caches and failovers
       kubeproof serve                                 serve the reference API to kubectl
 
     Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
@@ -121,6 +123,7 @@ for command in (
     failover_time,
     init,
     interaction,
+    operator,
     prove,
     record,
     replay,

@@ -132,6 +132,40 @@ class Placed(Outcome, frozen=True, kw_only=True):
     ignored: dict[str, int] = {}
 
 
+class Group(msgspec.Struct, frozen=True):
+    """Failed tests with the same effect. The verdict is `unknown` if the failure has not recurred.
+
+    `faults` has the names of the tests. `fault`, `writes`, `diff`, `log` and `replay` are about the first, the simplest one.
+    """
+
+    id: str
+    verdict: Verdict
+    property: str
+    effect: str
+    faults: list[str]
+    fault: str | None
+    writes: list[str]
+    diff: list[str]
+    log: list[str]
+    replay: str
+
+
+class Tested(Outcome, frozen=True, kw_only=True):
+    """A tested operator. `covered` says which faults were tried, `coverage` counts the tests of each kind."""
+
+    __test__ = False  # not for pytest to collect
+
+    tests: int = 0
+    groups: list[Group] = []
+    covered: str = ""
+    coverage: dict[str, int] = {}
+    not_reached: list[str] = []
+    accepted: list[dict[str, Any]] = []
+    denied: list[dict[str, Any]] = []
+    masks: list[str] = []
+    notes: list[str] = []
+
+
 Kind = TypeVar("Kind", bound=Outcome)
 
 

@@ -20,7 +20,7 @@ from kubeproof.conformance.schedule.table import table
 FOLDER = Path(__file__).parent
 HIDDEN = {
     *("evidence", "violations", "leaders", "core", "legal_prefix", "picture", "diff", "counterexample", "replay", "run"),
-    *("properties", "levels", "guard", "line"),
+    *("properties", "levels", "guard", "line", "covered"),
 }
 """Details that have a place of their own on the page."""
 IN_MESSAGE = {"event", "accepted", "node", "reason", "field", "expected", "seen"}

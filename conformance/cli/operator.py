@@ -1,0 +1,106 @@
+"""`kubeproof operator`: test an unmodified operator with crashes, stale caches and changes of leader."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+import click
+
+from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.report.operators import operator_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from kubeproof.conformance.workers.cluster import Cluster
+
+
+def _pattern(_context: click.Context, _parameter: click.Parameter, text: str | None) -> re.Pattern[str] | None:
+    try:
+        return None if text is None else re.compile(text)
+    except re.error as error:
+        raise click.BadParameter(f"expected a regular expression: {error}") from None
+
+
+@click.command()
+@click.argument("plan")
+@click.argument("command", nargs=-1, metavar="-- COMMAND...")
+@click.option(
+    "--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try pairs of faults, the closest first."
+)
+@click.option("--service-account", metavar="NAMESPACE/NAME", help="Run the operator under the RBAC rules of this account.")
+@click.option(
+    "--patience",
+    type=float,
+    default=PATIENCE_S,
+    metavar="S",
+    help=f"A state has converged after S seconds without a write. Default: {PATIENCE_S:g}.",
+)
+@click.option("--only", metavar="REGEX", callback=_pattern, help="Run only the tests whose names match.")
+@click.option("--replay", metavar="TEST", help="Run only the test of this name.")
+@click.option(
+    "--accept", "groups", multiple=True, metavar="GROUP", help="Record in the plan that this effect is intended. Repeatable."
+)
+@click.option(
+    "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
+)
+@click.option("--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: four for each processor.")
+@click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same operator has passed.")
+@cluster_option
+@engine_options
+def operator(
+    plan: str,
+    command: tuple[str, ...],
+    faults: int,
+    service_account: str | None,
+    patience: float,
+    only: re.Pattern[str] | None,
+    replay: str | None,
+    groups: tuple[str, ...],
+    out: str | None,
+    jobs: int | None,
+    resume: bool,
+    cluster: Cluster | None,
+    report: Report,
+) -> int:
+    """Test an unmodified operator with each crash, stale cache and change of leader.
+
+    PLAN is a YAML file with the setup of the cluster and the steps of a user. COMMAND starts the operator, with your rights and a
+    kubeconfig of a new cluster. Each test has one fault, and must converge to the state that the steps have without it.
+
+    \b
+    Examples:
+      kubeproof operator plan.yaml -- ./bin/manager --leader-elect --health-probe-bind-address=0
+      kubeproof operator plan.yaml --faults 2 --time-limit 600 -- kopf run --all-namespaces handlers.py
+      kubeproof operator plan.yaml --accept same_state-1a2b3c
+    """
+    if groups:
+        from kubeproof.conformance.operators.accepting import accept
+
+        accept(plan, groups)
+        click.echo(f"{plan} accepts {', '.join(groups)}", err=True)
+        if not command:
+            return 0
+    if not command:
+        raise click.UsageError("expected the operator's command after --, as in `kubeproof operator plan.yaml -- ./bin/manager`")
+    options = Options(faults, service_account, patience, only, replay, out, jobs, cluster, resume)
+    job = operator_job(plan, command, options)
+    return report.judge(job.kind, [plan], job.judge, job.lines)
+
+
+def operator_job(plan: str, command: Sequence[str], options: Options) -> Job:
+    """The campaign of a plan, with its progress on a terminal."""
+
+    def judge(file: str, limits: Limits) -> Result:
+        from kubeproof.conformance.operators.result import check_operator
+
+        with progress() as show:
+            return check_operator(file, command, options._replace(progress=show), limits)
+
+    return Job("operator", plan, judge, operator_lines)

@@ -1,0 +1,47 @@
+"""`kubeproof.operator`."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Sequence
+
+from kubeproof.conformance.library.outcomes import Tested, outcome
+from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.report.operators import operator_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+
+
+def operator(
+    plan: str | os.PathLike[str],
+    command: str | Sequence[str | os.PathLike[str]],
+    *,
+    faults: int = 1,
+    service_account: str | None = None,
+    patience_s: float = PATIENCE_S,
+    only: str | None = None,
+    replay: str | None = None,
+    out: str | os.PathLike[str] | None = None,
+    jobs: int | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> Tested:
+    """Test an unmodified operator with each crash, stale cache and change of leader.
+
+    `command` starts it: a list of words, or a text that is split as by a shell. The other arguments are the options of
+    `kubeproof operator`. Raises InvalidInput for a bad plan, and for an operator that fails without a fault.
+    """
+    from kubeproof.conformance.operators.result import check_operator
+
+    try:
+        words = shlex.split(command) if isinstance(command, str) else [os.fspath(each) for each in command]
+    except ValueError as error:
+        raise InvalidInput("command", None, str(error)) from None
+    try:
+        pattern = None if only is None else re.compile(only)
+    except re.error as error:
+        raise InvalidInput("only", None, f"expected a regular expression: {error}") from None
+    options = Options(faults, service_account, patience_s, pattern, replay, None if out is None else os.fspath(out), jobs)
+    return outcome(Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), operator_lines)

@@ -1,0 +1,305 @@
+"""A campaign: fault-free runs, from which the expected states are learnt, then a test for each fault, and replays of failures."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import count
+from pathlib import Path
+from zlib import crc32
+
+from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator, OperatorTest, Order
+from kubeproof.conformance.operators.harness.record import Denied, Record
+from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Ledger, Pass, Status
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.oracles import Finding, Oracles, happened, request_of
+from kubeproof.conformance.operators.plan import Plan
+from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.operators.tester import Outcome, Task, Tester
+from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.unfinished import Unfinished, program_digest, stamp_of
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.workers.processes import Processes
+
+REPLAY_PATIENCE = 4
+"""A replay waits this many times as long as a test, so that slow timers of the operator fire."""
+FAULT_FREE_RUNS = 3
+"""For each order of the built-in controllers."""
+SAMPLES_MAX = 24
+TESTS_PER_PROCESSOR = 4
+"""A test mostly waits: for the operator's timers, and to be sure that it has converged."""
+
+
+class Campaign:
+    """Runs the tests of an operator. What it has found is in its attributes, also after a limit has ended it."""
+
+    def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
+        self.plan, self.options = plan, options
+        self.operator = Operator(
+            (*command,), plan.setup, plan.steps, plan.environment, options.service_account, plan.nodes, plan.images
+        )
+        self.ledger = Ledger()
+        self.reference = Reference(json.dumps(plan.steps))
+        self.samples: list[Record] = []
+        """The runs without a fault. The first ones are the complete runs of each order."""
+        self.patience_s = options.patience_s
+        self.probe: Record | None = None
+        self.stopped_by: str | None = None
+        """Why no fault was tried."""
+        self.applicable: list[Case] = []
+        """The tests with faults, also those that the user has not selected."""
+        self.resumed = self.runs = 0
+        self.processor_s = 0.0
+        self._limits = limits
+        self._has_pairs = options.faults > 1 or " + " in (options.replay or "")
+        self._tester = Tester(self.operator, plan.invariants, plan.accepted, has_pairs=self._has_pairs)
+        self._controlled: set[int] = set()
+        self._seeds = count(1)
+        self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
+        if not options.resume:
+            self._kept.forget()
+
+    def run(self) -> None:
+        """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
+        from kubeproof.conformance.operators.harness.faults import single_faults
+
+        by_order = self._learn()
+        self._settle()
+        found = [each.failure.findings[0] for each in self.ledger.having(Status.CONFIRMED) if each.failure]
+        if any(each.property != NO_DENIED_REQUEST for each in found):
+            self.stopped_by = "the plan fails without a fault"
+        elif not any(write.point for record in self.samples for write in record.writes):
+            self.stopped_by = "the operator writes nothing in these steps"
+        elif not (self.options.replay or "").startswith(NO_FAULT):
+            self._test([Case((fault,), order) for order in ORDERS for fault in single_faults(self.operator, by_order[order])])
+            if self._has_pairs:
+                self._test(self._pairs())
+        self._kept.forget()
+
+    # ---- without faults
+
+    def _learn(self) -> dict[Order, list[Record]]:
+        """Run the operator alone to learn how it starts, then the whole plan in each order."""
+        self._show("starting the operator")
+        [probed] = self._outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
+        self.probe = self._usable(probed).record
+        self._show("running the plan without faults")
+        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in ORDERS]
+        outcomes = sorted(map(self._usable, self._outcomes(tasks)), key=lambda each: ORDERS.index(each.record.test.order))
+        self.samples = [each.record for each in outcomes]
+        # A timer that has barely fired in time here may be too late in a test.
+        self.patience_s = max(self.patience_s, *(round(1.5 * each.longest_silence_s) for each in self.samples))
+        self._relearn()
+        entries = {each.case.order: each for each in self.ledger.add(Case((), order) for order in ORDERS)}
+        for outcome in outcomes:
+            entry = entries[outcome.record.test.order]
+            if entry.status is not Status.FAILED:
+                self._decide(entry, outcome, is_replay=False)
+        return {order: [each for each in self.samples if each.test.order == order] for order in ORDERS}
+
+    def _usable(self, outcome: Outcome) -> Outcome:
+        reason, step, message, _ = outcome.record.ending
+        if reason in ("completed", "unexpected-state"):
+            return outcome
+        if outcome.record.denied:
+            message = f"RBAC denies it to {listed(sorted({*map(request_of, outcome.record.denied)}))}; {message}"
+        line = self.plan.lines[step - 1] if step else None
+        raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
+
+    def _relearn(self) -> None:
+        """Learn from all samples, and check the failures again: a new mask may explain them."""
+        self.reference = Reference.learnt(self.reference.literal, self.samples, self.patience_s)
+        for entry in self.ledger.having(Status.FAILED, Status.CONFIRMED):
+            assert entry.failure
+            record, broken, _ = entry.failure
+            findings, passed = self._checked(Outcome(record, broken))
+            if findings:
+                entry.failure = Failure(record, broken, findings)
+            elif not entry.case.faults:
+                self.ledger.passed(entry, passed)
+            else:
+                self.ledger.undecided(entry)
+
+    # ---- with faults
+
+    def _test(self, cases: Sequence[Case]) -> None:
+        self.applicable += cases
+        for entry in self.ledger.add(self._selected(cases)):
+            if self.options.resume and (passed := self._kept.get(str(entry.case))):
+                self.ledger.passed(entry, passed)
+                self.resumed += 1
+        self._settle()
+
+    def _selected(self, cases: Sequence[Case]) -> list[Case]:
+        only, replay = self.options.only, self.options.replay
+        if not cases or not (only or replay):
+            return [*cases]
+        is_single = len(cases[0].faults) == 1
+        if only:
+            found = [case for case in cases if only.search(str(case))]
+            problem = f"no test matches {only.pattern!r}; their names are like {str(cases[0])!r}"
+        else:
+            name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", replay or "") if is_single else replay or ""
+            found = [case for case in cases if str(case) == name]
+            problem = f"no such fault applies to this operator and plan: {name!r}{similar(name, map(str, cases))}"
+        if not found:
+            raise InvalidInput("--only" if only else "--replay", None, problem)
+        return found
+
+    def _pairs(self) -> list[Case]:
+        """The pairs whose first fault the operator withstands. The fewer writes lie between the two, the earlier a pair comes."""
+        firsts = [(each.case, each.passed) for each in self.ledger.having(Status.PASSED) if each.passed]
+        pairs = [(distance, Case((*case.faults, fault), case.order)) for case, it in firsts for distance, fault in it.followers]
+        return [case for _, case in sorted(pairs, key=lambda pair: pair[0])]
+
+    def _settle(self) -> None:
+        """Run tests until each is decided. A result may call for more, after the workers have taken the last one."""
+        running: dict[int, tuple[Entry | None, bool]] = {}
+
+        def tasks() -> Iterator[Task]:
+            while True:
+                task = self._control()
+                entry = None if task else self.ledger.take()
+                if entry:
+                    task = self._task(entry.case, is_replay=entry.status is Status.FAILED, is_retry=entry.tries > 0)
+                if task is None:
+                    return
+                running[task.test.seed] = entry, bool(entry and entry.status is Status.FAILED)
+                yield task
+
+        has_run = True
+        while has_run:
+            has_run = False
+            for outcome in self._outcomes(tasks()):
+                has_run = True
+                entry, is_replay = running.pop(outcome.record.test.seed)
+                if entry:
+                    entry.is_running = False
+                    self._decide(entry, outcome, is_replay=is_replay)
+                else:
+                    self._controlled_by(outcome)
+                self._show(self._progress())
+
+    def _control(self) -> Task | None:
+        """A run without a fault that waits as long as a replay, at a step after which a test has had a wrong state."""
+        for first, *_ in self.ledger.groups().values():
+            assert first.failure
+            finding = first.failure.findings[0]
+            if finding.differences and finding.step is not None and finding.step not in self._controlled:
+                self._controlled.add(finding.step)
+                return self._task(Case((), first.case.order), is_replay=True)._replace(last=finding.step)
+        return None
+
+    def _controlled_by(self, outcome: Outcome) -> None:
+        if outcome.record.ending.reason == "unexpected-state":
+            self.samples.append(outcome.record)
+            self._relearn()
+        self._without_fault(outcome)
+
+    def _task(self, case: Case, *, is_replay: bool = False, is_retry: bool = False) -> Task:
+        assert self.probe
+        patience_s = self.patience_s * (REPLAY_PATIENCE if is_replay else 1)
+        # After a lost response the state is the expected one although the retry, which may do harm, is still to come.
+        waits = frozenset(fault.step for fault in case.faults if is_retry or fault.kind == "lose-response")
+        seed = crc32(str(case).encode()) << 32 | next(self._seeds)
+        return Task(OperatorTest(case.faults, case.order, seed, patience_s, self.probe.startup), self.reference, waits)
+
+    # ---- outcomes
+
+    def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
+        record = outcome.record
+        is_reached = happened(record) == entry.case.faults
+        if not happened(record) and entry.case.faults:
+            self._without_fault(outcome)
+        is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
+        findings, passed = self._checked(outcome) if is_reached else ([], Pass())
+        reason = record.ending.reason
+        is_pass = is_reached and (reason == "completed" or (bool(passed.accepted) and reason != "unexpected-state"))
+        if is_replay:
+            self.ledger.replayed(entry)
+        if findings:
+            self.ledger.failed(entry, Failure(record, outcome.broken, findings), is_replay=is_replay)
+        elif is_replay and is_pass and self._was_impatient(entry, record):
+            note = f"some faults delay the operator's recovery by more than {self.patience_s:g} s"
+            self._pass(entry, passed._replace(notes=[*passed.notes, note]))
+        elif not is_replay and is_pass:
+            self._pass(entry, passed)
+        elif not is_replay:
+            self.ledger.undecided(entry)
+            self._of_first_fault(outcome)
+
+    def _pass(self, entry: Entry, passed: Pass) -> None:
+        self.ledger.passed(entry, passed)
+        self._kept.add(str(entry.case), passed)
+
+    def _was_impatient(self, entry: Entry, replay: Record) -> bool:
+        """Whether a test has failed only because it did not wait for a timer, which has fired in its replay."""
+        assert entry.failure
+        return entry.failure.record.ending.reason == "unexpected-state" and replay.longest_silence_s > self.patience_s
+
+    def _without_fault(self, outcome: Outcome) -> None:
+        """Use a run in which no fault has happened: a text with other digits is one more sample, anything else a failure."""
+        findings, _ = self._checked(outcome)
+        differences = [each for finding in findings for each in finding.differences]
+        texts = [value for each in differences for value in (each.expected, each.got)]
+        if texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts) and len(self.samples) < SAMPLES_MAX:
+            self.samples.append(outcome.record)
+            self._relearn()
+            findings, _ = self._checked(outcome)
+        if findings:
+            entry = self.ledger.entries[Case((), outcome.record.test.order)]
+            self.ledger.failed(entry, Failure(outcome.record, outcome.broken, findings))
+
+    def _of_first_fault(self, outcome: Outcome) -> None:
+        """Record the failure of a pair that has ended before its second fault: the first one fails only sometimes."""
+        case = Case(happened(outcome.record), outcome.record.test.order)
+        findings = self._checked(outcome)[0] if case.faults and case in self.ledger.entries else ()
+        if findings:
+            self.ledger.failed(self.ledger.entries[case], Failure(outcome.record, outcome.broken, findings))
+
+    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+        """The findings that are not accepted, and what remains of the test if there are none."""
+        findings, notes = [], outcome.notes
+        if not outcome.is_clean:
+            findings, notes = Oracles(self.plan.steps, self.reference).check(outcome.record, outcome.broken)
+        accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
+        denied: Sequence[Denied] = outcome.record.denied
+        return [each for each in findings if each.id not in accepted], Pass(notes, [*accepted.items()], denied, outcome.followers)
+
+    # ---- workers
+
+    def _outcomes(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
+        """Tests run in other processes even one at a time, so that a limit can end them."""
+        if self.probe and self.probe.fixed_ports:
+            jobs = 1
+        executor = None if jobs else self.options.cluster
+        executor = executor or Processes(jobs or self.options.jobs or TESTS_PER_PROCESSOR * available_processors())
+        for outcome in executor.over(self._tester, tasks, self._limits.check):
+            self.runs += 1
+            self.processor_s += outcome.record.processor_s
+            yield outcome
+
+    def _identity(self) -> object:
+        """What the results of an interrupted run depend on, as far as it is known."""
+        program, *arguments = self.operator.command
+        files = [Path(each) for each in (shutil.which(program) or program, *arguments)]
+        stamps = [stamp_of(each) for each in files if os.path.isfile(each)]
+        options = self.options.faults, self.options.patience_s, self.options.only, self.options.replay
+        return "operator", program_digest(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
+
+    def _progress(self) -> str:
+        left, groups = len(self.ledger.having(Status.WAITING)), len(self.ledger.groups())
+        total = len(self.ledger.entries)
+        return (
+            f"{total - left:,} of {counted(total, 'test')}, {counted(groups, 'group')} of failures{'' if left else ', replaying'}"
+        )
+
+    def _show(self, text: str) -> None:
+        if self.options.progress:
+            self.options.progress(text)

@@ -1,0 +1,117 @@
+"""Explains a group of failed tests by its simplest one: what happened, what differs, and what the operator has logged."""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Iterable, Iterator, Sequence
+from heapq import merge
+from itertools import groupby
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, Write
+from kubeproof.conformance.operators.ledger import Entry, Status
+from kubeproof.conformance.operators.masks import Difference
+from kubeproof.conformance.operators.oracles import request_of, value_of
+from kubeproof.conformance.operators.states import shown
+from kubeproof.conformance.run.verdict import Verdict, shortened
+from kubeproof.conformance.systems.kubernetes.sentences import of_change, sentence
+
+EVENTS_MAX = 400
+"""A hot loop has thousands."""
+LOG_LINES = 12
+DIFF_LINES_MAX = 200
+
+
+class Event(NamedTuple):
+    """A line of a timeline. `kind` is that of an Entry of the record, or who has written: `operator` or `cluster`."""
+
+    step: int
+    kind: str
+    text: str
+
+
+def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
+    """A group as results have it."""
+    first = simplest(members)
+    assert first.failure
+    record, _, (finding, *others) = first.failure
+    events = [each for each in timeline(record) if finding.step is None or each.step <= finding.step or not finding.differences]
+    start = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
+    log = [each.text for each in events[start:] if each.kind == "log"] or [each.text for each in events if each.kind == "log"]
+    return {
+        "id": finding.id,
+        "verdict": (Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN).value,
+        "property": finding.property,
+        "effect": finding.effect,
+        "step": finding.step,
+        "fault": ", then ".join(map(describe, first.case.faults)) or None,
+        "faults": [str(each.case) for each in (first, *(each for each in members if each is not first))],
+        "kinds": [*dict.fromkeys(each.case.kinds for each in members)],
+        "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "cluster")])],
+        "diff": [*diff(finding.differences)][:DIFF_LINES_MAX],
+        "also": [each.effect for each in others],
+        "denied": sorted({*map(request_of, record.denied)}),
+        "log": log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
+        "timeline": [each._asdict() for each in _around_fault(events)],
+        "replay": replay,
+    }
+
+
+def simplest(members: Sequence[Entry]) -> Entry:
+    """The first test of a group whose failure has recurred, or else the first."""
+    return next((each for each in members if each.status is Status.CONFIRMED), members[0])
+
+
+def timeline(record: Record) -> Iterator[Event]:
+    """All writes, steps, faults and lines of the log, in their order. The writes of the user are the steps."""
+    has_replicas = any(write.replica > 1 for write in record.writes)
+    entries = ((each.position, 0, Event(each.step, each.kind, shortened(each.text))) for each in record.timeline)
+    writes = ((position, 1, _event(each, has_replicas)) for position, each in enumerate(record.writes) if each.actor != USER)
+    return (event for _, _, event in merge(entries, writes, key=lambda each: each[:2]))
+
+
+def diff(differences: Iterable[Difference]) -> Iterator[str]:
+    """The differences as the lines of a diff: `-` is what fault-free runs have, `+` what the test has."""
+    for name, of_object in groupby(differences, lambda each: each.object):
+        for number, each in enumerate(of_object):
+            if not each.path:
+                expected, got = int(each.expected or 0), int(each.got or 0)
+                yield f"{'+' if got > expected else '-'} {name}" + (f" ({got}, not {expected})" if max(got, expected) > 1 else "")
+                continue
+            if not number:
+                yield f"  {name}"
+            old, new = (value_of(each, value) for value in (each.expected, each.got))
+            if each.original:
+                yield f"-   {shown(each.path)}: <agrees with {each.original}>"
+                yield f"+   {shown(each.path)}: <another value>"
+            elif "\n" in old and "\n" in new:
+                yield f"    {shown(each.path)}:"
+                lines = [*difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="", n=1)][2:]
+                yield from (f"{line[0]}     {shortened(line[1:])}" for line in lines if not line.startswith("@@"))
+            else:
+                sides = (("-", old, each.expected), ("+", new, each.got))
+                yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
+
+
+def _event(write: Write, has_replicas: bool) -> Event:
+    change = of_change(write.old, write.new)
+    change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
+    if write.actor != OPERATOR:
+        return Event(write.step, "cluster", sentence(write.actor, [change]))
+    text = sentence(f"replica {write.replica}" if has_replicas else "the operator", [change])
+    return Event(write.step, OPERATOR, f"{text}; it has observed only a predecessor" if write.hits_newer_uid else text)
+
+
+def _around_fault(events: Sequence[Event]) -> Sequence[Event]:
+    """At most EVENTS_MAX events: those around the first fault, and the last ones."""
+    if len(events) <= EVENTS_MAX:
+        return events
+    fault = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
+    start = min(max(0, fault - EVENTS_MAX // 4), len(events) - EVENTS_MAX)
+    end, rest = start + EVENTS_MAX * 3 // 4, len(events) - EVENTS_MAX // 4
+
+    def omitted(first: int, last: int) -> list[Event]:
+        return [Event(events[first].step, "omitted", f"... {last - first:,} events")] if last > first else []
+
+    return [*omitted(0, start), *events[start:end], *omitted(end, rest), *events[rest:]]

@@ -1,0 +1,38 @@
+"""How a campaign runs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.workers.executor import Executor
+
+PATIENCE_S = 5.0
+
+
+class Options(NamedTuple):
+    """The options of `kubeproof operator`. `progress` is given a line whenever a test has ended."""
+
+    faults: int = 1
+    service_account: str | None = None
+    patience_s: float = PATIENCE_S
+    only: re.Pattern[str] | None = None
+    replay: str | None = None
+    out: str | None = None
+    jobs: int | None = None
+    cluster: Executor | None = None
+    resume: bool = False
+    progress: Callable[[str], None] | None = None
+
+    def require_valid(self) -> None:
+        """Raise InvalidInput for a value that is out of range."""
+        if self.faults not in (1, 2):
+            raise InvalidInput("faults", None, f"expected 1 or 2, got {self.faults}")
+        if not 0.1 <= self.patience_s <= 3600:
+            raise InvalidInput("patience", None, f"expected 0.1 to 3600 seconds, got {self.patience_s}")
+        if self.jobs is not None and self.jobs < 1:
+            raise InvalidInput("jobs", None, f"expected at least 1, got {self.jobs}")
+        if self.only and self.replay:
+            raise InvalidInput("replay", None, "expected the name of a test, or a pattern of names, not both")

@@ -1,0 +1,233 @@
+"""Tests an operator with a plan, and makes one result of the campaign. It says exactly what was covered."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from functools import reduce
+from importlib.util import find_spec
+from ipaddress import ip_address
+from operator import or_
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.operators.campaign import Campaign
+from kubeproof.conformance.operators.groups import explained, simplest, timeline
+from kubeproof.conformance.operators.harness.inputs import ORDERS
+from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
+from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.oracles import request_of
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, PROPERTIES
+from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import ENDED_EARLY, judged_as
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.workers.executor import WorkerLost
+
+KIND = "operator"
+DIFF_LINES = 20
+DECIDED = Status.PASSED, Status.FAILED, Status.CONFIRMED
+
+
+def check_operator(file: str, command: Sequence[str], options: Options, limits: Limits) -> Result:
+    """Run the campaign of a plan. Raises InvalidInput, also if the operator fails without a fault."""
+    begun = time.perf_counter()
+    options.require_valid()
+    plan = read_plan(file)
+    if not (command and command[0]):
+        raise InvalidInput(file, None, "expected the command that starts the operator")
+    if options.out is not None:
+        try:
+            Path(options.out).mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise InvalidInput("--out", None, f"cannot create {options.out}: {error.strerror}") from None
+    if not all(map(find_spec, ("cryptography", "httptools", "psutil", "uvicorn"))):
+        raise InvalidInput("kubeproof operator", None, f"needs the extra `server`: {how_to_get('server')}")
+    campaign, interruption = Campaign(plan, command, options, limits), None
+    try:
+        campaign.run()
+    except (LimitReached, WorkerLost) as reason:
+        interruption = str(reason)
+    groups = [_group(campaign, members) for members in campaign.ledger.groups().values()]
+    groups.sort(key=lambda group: group["verdict"] != Verdict.VIOLATED)
+    violated = [group for group in groups if group["verdict"] == Verdict.VIOLATED]
+    gaps = [*_gaps(campaign, interruption, len(groups) - len(violated))]
+    verdict = Verdict.VIOLATED if violated else Verdict.UNKNOWN if gaps else Verdict.HOLDS
+    covered = _covered(campaign)
+    if violated:
+        message = _caused(violated[0]) + (f" (and {counted(len(violated) - 1, 'more group')})" if violated[1:] else "")
+    else:
+        message = "; ".join(gaps) or f"the operator withstands {covered}"
+    entries = campaign.ledger.having(*DECIDED)
+    details = {
+        "tests": len(entries),
+        "failed": len(campaign.ledger.having(Status.FAILED, Status.CONFIRMED)),
+        "groups": groups,
+        "covered": covered,
+        "gaps": gaps,
+        "coverage": dict(Counter(each.case.kinds for each in entries if each.case.faults)),
+        "not_reached": [str(each.case) for each in campaign.ledger.having(Status.NOT_REACHED)],
+        "accepted": _accepted(entries),
+        "denied": _denied(campaign),
+        "masks": campaign.reference.masks(),
+        "notes": [*_notes(campaign, is_complete=not gaps and not violated)],
+        "runs": campaign.runs,
+        "processor_seconds": round(campaign.processor_s, 2),
+        "violations": [_violation(campaign, group) for group in violated],
+        **_properties(campaign, verdict, message),
+    }
+    return Result(
+        file, KIND, verdict, violated[0]["property"] if violated else None, message, time.perf_counter() - begun, details
+    )
+
+
+def _group(campaign: Campaign, members: Sequence[Entry]) -> dict[str, Any]:
+    """Explain a group, and write its whole timeline with the operator's log if there is a folder for that."""
+    first = simplest(members)
+    group = explained(members, _replay(campaign, first.case))
+    if campaign.options.out is not None and first.failure:
+        group["file"] = path = str(Path(campaign.options.out, f"{group['id']}.txt"))
+        events = (f"step {each.step}  {each.kind:<8}  {each.text}" for each in timeline(first.failure.record))
+        with replacing(path) as file:
+            file.write("\n".join([_caused(group), str(group["replay"]), "", *events, ""]).encode(errors="replace"))
+    return group
+
+
+def _replay(campaign: Campaign, case: Case) -> str:
+    options, file = campaign.options, campaign.plan.file
+    words = ["kubeproof", KIND, f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
+    words += ["--service-account", options.service_account] if options.service_account else []
+    words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
+    return shlex.join([*words, "--", *campaign.operator.command])
+
+
+def _caused(group: Mapping[str, Any]) -> str:
+    return f"{group['effect']}, " + (f"if {group['fault']}" if group["fault"] else "without any fault")
+
+
+def _violation(campaign: Campaign, group: Mapping[str, Any]) -> dict[str, object]:
+    """A group at the line of the plan that CI systems mark: its invariant, or its step."""
+    plan = campaign.plan
+    lines = [each.line for each in plan.invariants if each.name == group["property"]]
+    story = [*group["diff"][:DIFF_LINES], f"replay: {group['replay']}"]
+    line = lines[0] if lines else plan.lines[max(1, group["step"] or 0) - 1]
+    return {
+        "property": group["property"],
+        "message": f"{_caused(group)} [{group['id']}]",
+        "file": plan.file,
+        "line": line,
+        "evidence": [{"line": None, "what": text} for text in story],
+    }
+
+
+def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
+    """The reasons for which the result cannot be `holds`."""
+    ledger = campaign.ledger
+    if interruption:
+        done = f"after {len(ledger.having(*DECIDED)):,} of {counted(len(ledger.entries), 'test')}; --resume continues"
+        yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had ended'}"
+    if campaign.stopped_by:
+        yield f"no fault was tried, since {campaign.stopped_by}"
+    if unconfirmed:
+        reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
+        yield f"{counted(unconfirmed, 'group')} of tests failed {reason}"
+    if missed := ledger.having(Status.NOT_REACHED):
+        yield f"the faults of {counted(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
+    tested = {(fault.point.verb, fault.point.resource) for case in campaign.applicable for fault in case.faults if fault.point}
+    for record in campaign.samples if campaign.applicable else ():
+        points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
+        if untested := [point for point in points if (point.verb, point.resource) not in tested]:
+            is_late = record.longest_silence_s > campaign.patience_s
+            advice = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
+            yield f"no fault was tried at `{untested[0]}`, which {advice if is_late else 'occurs only in some runs'}"
+            break
+
+
+def _covered(campaign: Campaign) -> str:
+    cases = [each.case for each in campaign.ledger.having(*DECIDED)]
+    singles = {case.faults[0] for case in cases if len(case.faults) == 1}
+    writes, steps = {each.point for each in singles if each.point}, {each.step for each in singles if not each.point}
+    places = listed(counted(len(each), noun) for each, noun in ((writes, "write"), (steps, "step")) if each)
+    pairs = len({case.faults for case in cases if len(case.faults) > 1})
+    orders = counted(len({case.order for case in cases if case.faults or not singles}), "order")
+    selected = sum(bool(case.faults) for case in campaign.ledger.entries)
+    return (
+        (f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault")
+        + (f" and {counted(pairs, 'pair')} of faults, the closest first" if pairs else "")
+        + (
+            f" ({selected:,} selected of {counted(len(campaign.applicable), 'test')})"
+            if selected < len(campaign.applicable)
+            else ""
+        )
+        + f", in {orders} of the built-in controllers; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
+    )
+
+
+def _accepted(entries: Sequence[Entry]) -> list[dict[str, object]]:
+    found = [pair for each in entries if each.passed for pair in each.passed.accepted]
+    effects = dict(reversed(found))
+    return [
+        {"id": id_, "effect": effects[id_], "tests": count, "message": f"{id_}: {effects[id_]} ({counted(count, 'test')})"}
+        for id_, count in Counter(id_ for id_, _ in found).items()
+    ]
+
+
+def _denied(campaign: Campaign) -> list[dict[str, object]]:
+    """Each denied request, with the simplest test in which the operator has sent it."""
+    found: dict[tuple[str, str], dict[str, object]] = {}
+    for entry in campaign.ledger.entries.values():
+        own = entry.failure.record.denied if entry.failure else entry.passed.denied if entry.passed else ()
+        for each in sorted(own if entry.case.faults else campaign.reference.denied):
+            request, fault = request_of(each), str(entry.case) if entry.case.faults else None
+            message = request + (f" in {each.namespace}" if each.namespace else "")
+            message += f", only after a fault, such as `{fault}`" if fault else ""
+            found.setdefault((request, each.namespace), {**each._asdict(), "fault": fault, "message": message})
+    return [*found.values()]
+
+
+def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
+    passes = [each.passed for each in campaign.ledger.entries.values() if each.passed]
+    for note, count in sorted(Counter(note for each in passes for note in each.notes).items()):
+        yield f"{note} ({counted(count, 'test')})"
+    samples = campaign.samples
+    for order in ORDERS:
+        runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
+        writes = [Counter(write.point[:3] for write in record.writes if write.point) for record in runs]
+        if sporadic := [point for point in reduce(or_, writes, Counter()) if len({each[point] for each in writes}) > 1]:
+            step, verb, resource = sporadic[0]
+            yield f"writes that only some fault-free runs have got no faults, such as a {verb} of {resource} in step {step}"
+            break
+    if samples and not any(record.elects_leader for record in samples):
+        yield "`pause` does not apply: the operator elects no leader"
+    if samples and not any(record.stale_lists for record in samples):
+        yield "`stale-restart` does not apply: the operator never lists with resourceVersion=0"
+    records = [*samples, *filter(None, [campaign.probe])]
+    yield from dict.fromkeys(warning for record in records for warning in record.warnings)
+    if campaign.probe and campaign.probe.fixed_ports:
+        ports = listed(map(str, campaign.probe.fixed_ports))
+        yield f"tests ran one at a time, since the operator listens on port {ports}: give it {{port}}, or disable that listener"
+    if addresses := sorted(
+        {address for record in records for address, _ in record.listeners if not ip_address(address).is_loopback}
+    ):
+        yield f"the operator listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
+    if is_complete and not (campaign.options.only or campaign.options.replay):
+        unused = campaign.plan.accepted - {id_ for each in passes for id_, _ in each.accepted}
+        yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
+    if campaign.resumed:
+        yield f"{counted(campaign.resumed, 'test')} passed in an interrupted run"
+
+
+def _properties(campaign: Campaign, verdict: Verdict, message: str) -> dict[str, object]:
+    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants)]
+    failures = [each.failure for each in campaign.ledger.having(Status.CONFIRMED) if each.failure]
+    violated = [finding.property for failure in failures for finding in failure.findings]
+    reason = f"{ENDED_EARLY}: a test ends at its first violation" if violated else message
+    lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)
+    if not campaign.options.service_account:
+        lacking[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
+    return judged_as([name for name in names if name not in lacking], violated, lacking)

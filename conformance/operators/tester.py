@@ -1,0 +1,137 @@
+"""The work of one worker: runs a test in the harness, and checks it with the oracles."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest
+from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, State, Write
+from kubeproof.conformance.operators.observation import Observer
+from kubeproof.conformance.operators.oracles import Oracles, happened, invariant
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.impl.apiserver.strategy import Kind, Object
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.operators.harness.runner import Harness
+
+
+class Task(NamedTuple):
+    """A test, and what it is compared with; a run from which that is learnt has an empty reference.
+
+    A step usually ends as soon as its state is the expected one. Those in `waits` last until the test's patience is over, and so
+    does the `last` one, after which the test ends.
+    """
+
+    test: OperatorTest
+    reference: Reference
+    waits: frozenset[int] = frozenset()
+    last: int | None = None
+
+
+class Outcome(NamedTuple):
+    """A test that has run.
+
+    `broken` has the violated invariants, each with its step. If the oracles have found nothing, the record of a test with faults
+    is cut to what the campaign counts, and `is_clean` is set. `followers` are the second faults, each with the number of the
+    operator's writes between the two.
+    """
+
+    record: Record
+    broken: Mapping[str, int]
+    is_clean: bool = False
+    notes: Sequence[str] = ()
+    followers: Sequence[tuple[int, Fault]] = ()
+
+
+class Tester:
+    """Runs tasks. Each worker has a copy, which makes its own cluster when it gets its first task."""
+
+    def __init__(self, operator: Operator, invariants: Sequence[Invariant], accepted: frozenset[str], *, has_pairs: bool) -> None:
+        self.operator, self.invariants, self.accepted = operator, invariants, accepted
+        self._has_pairs = has_pairs
+        self._harness: Harness | None = None
+
+    def __call__(self, task: Task) -> Outcome:
+        from kubeproof.conformance.operators.harness.runner import Harness
+
+        self._harness = harness = self._harness or Harness(self.operator)
+        judge = _Judge(self, task, harness.objects)
+        record = harness.run(task.test, judge)
+        for step, state in enumerate(record.states):
+            for name in judge.unmet(step, state) if state is not None else ():
+                judge.broken.setdefault(name, step)
+        outcome = Outcome(record, judge.broken)
+        if not happened(record) or record.ending.reason != "completed":
+            return outcome
+        if self._has_pairs and len(task.test.faults) == 1:
+            outcome = outcome._replace(followers=_followers(self.operator, record))
+        findings, notes = judge.oracles.check(record, judge.broken)
+        if findings:
+            return outcome
+        return outcome._replace(record=record._replace(states=(), writes=(), timeline=()), is_clean=True, notes=notes)
+
+
+class _Judge:
+    """Tells the harness when a step is over, and when a test has failed."""
+
+    def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
+        self.oracles = Oracles(tester.operator.steps, task.reference)
+        self.broken: dict[str, int] = {}
+        self._tester, self._task, self._setup = tester, task, setup
+        self._observer = Observer(task.reference.random_names, task.reference.literal)
+        self._is_first = True
+
+    def violated(self, objects: Mapping[Key, Object], write: Write) -> Sequence[str]:
+        self._observer.follow(write)
+        for each in self._tester.invariants:
+            is_affected = self._is_first or write.key.resource in map(_resource, each.kinds)
+            if not each.is_eventual and is_affected and not each.holds(partial(_of_kind, objects)):
+                self.broken.setdefault(each.name, write.step)
+        self._is_first = False
+        return [name for name in self.broken if self._ends_test(name)]
+
+    def expects(self, step: int, state: State) -> bool | None:
+        task = self._task
+        if step == task.last:
+            return False
+        if not task.reference.expected:
+            return None
+        wrong, _ = self.oracles.of_state(task.test.faults, step, self._observer.state(state), self._observer.authored)
+        if wrong:
+            return None if wrong.id in self._tester.accepted or task.last is not None else False
+        if unmet := self.unmet(step, state):
+            return False if any(map(self._ends_test, unmet)) else None
+        return None if step in task.waits else True
+
+    def unmet(self, step: int, state: State) -> list[str]:
+        """The invariants that must hold once a step has converged, and do not."""
+        eventual = [each for each in self._tester.invariants if each.is_eventual and step]
+        objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
+        return [each.name for each in eventual if not each.holds(partial(_of_kind, objects))]
+
+    def _ends_test(self, name: str) -> bool:
+        """The runs from which the reference is learnt must be complete."""
+        return bool(self._task.reference.expected) and invariant(name, 0).id not in self._tester.accepted
+
+
+def _resource(kind: Kind) -> str:
+    return f"{kind.plural}.{kind.group}" if kind.group else kind.plural
+
+
+def _of_kind(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
+    resource = _resource(kind)
+    return [value for key, value in objects.items() if key.resource == resource]
+
+
+def _followers(operator: Operator, record: Record) -> list[tuple[int, Fault]]:
+    from kubeproof.conformance.operators.harness.faults import second_faults
+
+    later = [write for write in record.writes[record.reached[0] :] if write.actor == OPERATOR and write.point]
+    distances = {write.point: number for number, write in enumerate(later)}
+    return [
+        (distances.get(fault.point, sum(write.step < fault.step for write in later)), fault)
+        for fault in second_faults(operator, record)
+    ]

@@ -1,0 +1,79 @@
+"""The result of `kubeproof operator` as text: each group of failures, then what was covered, masked and noted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from kubeproof.conformance.report.results import coloured, lines_for_people, printable
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+INDENT = " " * 10
+WRITES_MAX = 14
+DIFF_MAX = 12
+LOG_MAX = 6
+ITEMS_MAX = 8
+WIDTH = 200
+
+
+def operator_lines(result: Result) -> list[str]:
+    """The result for people. `--json` and `--report` have everything that is cut here."""
+    details: Mapping[str, Any] = result.details
+    if "groups" not in details:
+        return lines_for_people(result)
+    groups = details["groups"]
+    failed = f", {details['failed']:,} failed in {len(groups)} group{'s' * (len(groups) > 1)}" if groups else ""
+    first = (
+        f"{coloured(result.verdict)}  {printable(result.subject)}  ({details['tests']:,} tests{failed}, {result.seconds:.0f} s)"
+    )
+    lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
+    for group in groups:
+        lines += [*([""] if lines else []), *_group(group)]
+    lines += [""] if groups else []
+    if result.verdict is not Verdict.HOLDS and details["coverage"]:
+        lines += _labelled("covered", [details["covered"]])
+    lines += _labelled("missing", details["gaps"] if result.verdict is Verdict.VIOLATED else ())
+    lines += _labelled("denied", [each["message"] for each in details["denied"]])
+    lines += _labelled("accepted", [each["message"] for each in details["accepted"]])
+    lines += _labelled("masked", details["masks"])
+    lines += _labelled("notes", _cut(details["notes"], ITEMS_MAX))
+    return [first, *(f"{INDENT}{printable(line)}".rstrip() for line in lines)]
+
+
+def _group(group: Mapping[str, Any]) -> Iterator[str]:
+    yield f"{group['id']}{' (did not recur)' * (group['verdict'] != Verdict.VIOLATED)}: {group['effect']}"
+    alike = [f"{len(group['faults']):,} tests have this effect: {', '.join(group['kinds'])}"] if group["faults"][1:] else []
+    parts = {
+        "fault": [group["fault"] or "none", *alike],
+        "writes": _narrow(_writes(group["timeline"])),
+        "diff": _narrow(_cut(group["diff"], DIFF_MAX)),
+        "also": _narrow(group["also"]),
+        "log": _narrow(group["log"] if len(group["log"]) <= LOG_MAX else [*group["log"][:3], "...", *group["log"][-2:]]),
+        "file": [group["file"]] if "file" in group else [],
+        "replay": [group["replay"]],
+    }
+    for label, texts in parts.items():
+        yield from (f"  {line}" for line in _labelled(label, texts))
+
+
+def _writes(timeline: Sequence[Mapping[str, Any]]) -> list[str]:
+    """What the user, the operator and the faults have done, from the step of the first fault on."""
+    events = [each for each in timeline if each["kind"] not in ("log", "cluster")]
+    fault = next((number for number, each in enumerate(events) if each["kind"] == "fault"), None)
+    if fault is not None:
+        step = max((number for number, each in enumerate(events[:fault]) if each["kind"] == "step"), default=0)
+        events = events[step:] if fault - step <= 4 else [events[step], {"kind": "", "text": "..."}, *events[fault - 3 :]]
+    texts = [f"{'!' if each['kind'] == 'fault' else ' '} {each['text']}" for each in events]
+    return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
+
+
+def _labelled(label: str, texts: Sequence[str]) -> list[str]:
+    return [f"{'' if number else f'{label}:':<10}{text}" for number, text in enumerate(texts)]
+
+
+def _cut(texts: Sequence[str], most: int) -> Sequence[str]:
+    return texts if len(texts) <= most else [*texts[: most - 1], f"... and {len(texts) - most + 1} more"]
+
+
+def _narrow(texts: Sequence[str]) -> list[str]:
+    return [text if len(text) <= WIDTH else f"{text[:WIDTH]}..." for text in (each.replace("\t", " ") for each in texts)]
