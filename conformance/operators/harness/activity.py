@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import sys
+import time
 from collections.abc import Collection, Hashable
 from contextlib import suppress
 from functools import cache
@@ -30,8 +32,8 @@ class ThreadProbe:
     """Reads the scheduler's state of each thread from Linux's /proc, which psutil does not offer."""
 
     def progress(self, pids: Collection[int]) -> Hashable:
-        """The processor time and the time slices of each thread."""
-        return tuple(_read(f"{thread}/schedstat") for thread in _threads(pids))
+        """The processor time of each process in nanoseconds."""
+        return tuple(map(_processor_ns, pids))
 
     def are_asleep(self, pids: Collection[int]) -> bool:
         """The state follows the name of the program, which may contain parentheses."""
@@ -65,8 +67,21 @@ class SamplingProbe:
 
 @cache
 def probe() -> Probe:
-    """The best probe for this system. Kernels without the scheduler's statistics have no file, or zeros in it."""
-    return ThreadProbe() if _read("/proc/self/schedstat").strip(b"0 \n") else SamplingProbe()
+    """The best probe for this system."""
+    is_linux = sys.platform == "linux" and _processor_ns(os.getppid()) is not None and _threads([os.getpid()])
+    return ThreadProbe() if is_linux else SamplingProbe()
+
+
+def newest_pid() -> bytes:
+    """A value that changes when a process is created; nothing where the system does not tell."""
+    return _read("/proc/sys/kernel/ns_last_pid")
+
+
+def _processor_ns(pid: int) -> int | None:
+    try:
+        return time.clock_gettime_ns(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns
+    except OSError:
+        return None
 
 
 def _threads(pids: Collection[int]) -> list[str]:

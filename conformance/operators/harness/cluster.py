@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from random import Random
 from typing import NamedTuple
@@ -57,9 +57,10 @@ REVISIONS_SKIPPED_MAX = 31
 
 
 class Snapshot(NamedTuple):
-    """The content of the store after the setup, and the time of the components then."""
+    """The content of the store after the setup, its recorded objects, and the time of the components then."""
 
     content: Committed | None = None
+    objects: Mapping[Key, Object] = {}
     now: float = 0.0
 
 
@@ -88,7 +89,7 @@ class Cluster:
         self._store = ObservedStore(snapshot.content)
         for _ in range(seed % REVISIONS_SKIPPED_MAX):
             self._store.do(PutRequest(b"skipped"), 0)
-        self.objects = {each.key: each.value for each in self._store.objects() if not each.is_lock}
+        self.objects = dict(snapshot.objects)
         self._base = dict(self.objects)
         self._store.observe = self._observe
         clock = Clock(present)
@@ -132,7 +133,7 @@ class Cluster:
 
     def snapshot(self) -> Snapshot:
         """What another cluster can start from."""
-        return Snapshot(self._store.backend.written(), self.now)
+        return Snapshot(self._store.backend.written(), dict(self.objects), self.now)
 
     def state(self) -> State:
         """The objects that differ from those at the beginning."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Hashable, Sequence
 
 from kubeproof.conformance.operators.harness.activity import probe
@@ -35,7 +36,7 @@ async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
                 return
         waited_s = loop.time() - begun
         if waited_s > CONCURRENT_S:
-            used = sum(each.process.processor_s() for each in replicas)
+            used = time.process_time() + sum(each.process.processor_s() for each in replicas)  # ours grows with its output
             used_at_first = used if used_at_first is None else used_at_first
             if used - used_at_first > CONCURRENT_S and any(each.endpoint.calls for each in replicas):
                 return

@@ -27,7 +27,7 @@ TURN_MAX = 100
 BURST_MAX, WRITES_MAX = 2000, 1000
 """So many requests without a pause, or writes of the operator in one step, are a hot loop."""
 STALE_MAX = 40
-"""The operator's writes, times ten its requests, after which held watches must go on.
+"""The operator's writes after which held watches must go on. A read counts a tenth, to create an object again ten.
 
 An operator that still sees a deleted owner and the garbage collector would undo each other for ever.
 """
@@ -214,7 +214,7 @@ class LockStep:
         outcome.result = response = await self.result(outcome.result)
         self.silence.requested((request.method, request.path, response.code), is_write=request.method != "GET")
         if replica.held:
-            self.staleness += 1 if outcome.has_written else 0.1
+            self.staleness += _staleness(outcome)
         if outcome.point:
             self._log.longest_silence_s = max(self._log.longest_silence_s, silent_s)
         self._require_no_hot_loop(call, outcome)
@@ -240,6 +240,13 @@ class LockStep:
         if self.silence.burst > BURST_MAX or writes > WRITES_MAX:
             count = f"{WRITES_MAX} writes" if writes > WRITES_MAX else f"{BURST_MAX} requests without a pause"
             raise self._log.ended("no-convergence", f"the operator has made {count}, the last: {_title(call)}", self.leader)
+
+
+def _staleness(outcome: Outcome) -> float:
+    """How much a request with held watches counts towards STALE_MAX."""
+    point = outcome.point
+    is_undone = point and point.verb == "create" and point.number > 1 and not point.name.endswith("*")
+    return 10 if is_undone else 1 if outcome.has_written else 0.1
 
 
 def _title(call: Call) -> str:

@@ -14,7 +14,7 @@ from kubeproof.conformance.operators.harness.lock_step import LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
-from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, Replica
+from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
 from kubeproof.conformance.operators.harness.steps import NotPossible, request_for, title
 from kubeproof.conformance.operators.harness.store import Origin
@@ -56,23 +56,23 @@ class Play:
         self._lock_step = LockStep(loop, cluster, self._service, self._log, self._inject)
         self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
         self._states: list[State | None] = []
+        self._ending, self._listeners = Ending("completed", len(self._steps)), set[tuple[str, int]]()
         self._late: list[LateWrite] = []
         self._is_down = False
         """Whether the operator must not be started again yet."""
         self._lagging: list[Replica] = []
         """Replicas whose watches go on once everything else has come to rest."""
 
-    async def record(self) -> Record:
+    async def run(self) -> None:
         """Play the test, and end all its processes."""
         replicas = self._lock_step.replicas
         try:
             try:
                 await self._play()
-                ending = Ending("completed", len(self._steps))
             except Ended as end:
-                ending = end.ending
-            listeners = set() if self._test.faults else replicas[0].process.listeners()
-            fixed_ports = replicas[0].fixed_ports() if listeners else set()
+                self._ending = end.ending
+            if not self._test.faults:
+                self._listeners = replicas[0].process.listeners()
         finally:
             for replica in replicas:
                 self._deployment.kill(replica)
@@ -80,24 +80,28 @@ class Play:
             for replica in replicas:
                 replica.endpoint.abandon()
             await self._loop.blocked()
+
+    def record(self) -> Record:
+        """What the test has observed."""
+        writes = self._cluster.writes
         return Record(
-            self._test,
-            ending,
-            tuple(self._states),
-            tuple(self._cluster.writes[: self._log.judged] if ending.invariants else self._cluster.writes),
-            self._log.timeline,
-            tuple(self._points.reached),
-            tuple(self._service.denied),
-            frozenset(self._deployment.startup),
-            frozenset(self._log.observed),
-            frozenset(self._service.stale_lists),
-            LEADS in self._deployment.startup,
-            tuple(sorted(listeners)),
-            tuple(sorted(fixed_ports)),
-            self._deployment.webhooks.calls,
-            tuple(self._log.warnings),
-            self._log.longest_silence_s,
-            self._deployment.processor_s,
+            test=self._test,
+            ending=self._ending,
+            states=tuple(self._states),
+            writes=tuple(writes[: self._log.judged] if self._ending.invariants else writes),
+            timeline=self._log.timeline,
+            reached=tuple(self._points.reached),
+            denied=tuple(self._service.denied),
+            startup=frozenset(self._deployment.startup),
+            observed=frozenset(self._log.observed),
+            stale_lists=frozenset(self._service.stale_lists),
+            elects_leader=LEADS in self._deployment.startup,
+            listeners=tuple(sorted(self._listeners)),
+            fixed_ports=self._lock_step.replicas[0].fixed_ports(self._listeners),
+            webhook_calls=self._deployment.webhooks.calls,
+            warnings=tuple(self._log.warnings),
+            longest_silence_s=self._log.longest_silence_s,
+            processor_s=self._deployment.processor_s,
         )
 
     # ---- steps
@@ -105,6 +109,7 @@ class Play:
     async def _play(self) -> None:
         await self._deployment.start()
         await self._conclude()
+        self._deployment.webhooks.look()
         self._deployment.startup |= self._lock_step.leader.milestones
         while self._cluster.step < len(self._steps):
             self._begin_step()
@@ -193,7 +198,7 @@ class Play:
             await self._rest()
             if self._judge and judged != len(self._cluster.writes):
                 judged, is_expected = len(self._cluster.writes), self._judge.expects(step, self._cluster.state())
-            watches = self._lock_step.leader.milestones - {CONNECTED, LEADS}
+            watches = self._lock_step.leader.milestones - {CONNECTED, LEADS, SERVES_WEBHOOKS}
             patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
             if is_expected or (is_expected is None and self._lock_step.silence.unchanged_s >= patience_s):
                 return
@@ -233,7 +238,7 @@ class Play:
         elif kind == "pause":
             self._late.append(LateWrite(self._cluster.step, replica, call))
             replica.pause()
-            if replica.fixed_ports():
+            if replica.fixed_ports(replica.process.listeners()):
                 self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
                 self._deployment.kill(replica)
         elif error := ERRORS.get(kind):

@@ -10,7 +10,6 @@ from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, apply
-from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
 
 TOKEN_S = 365 * 24 * 3600
@@ -21,7 +20,6 @@ class Prepared(NamedTuple):
     """The cluster after the setup. `token` is that of the operator's service account, or "" without one."""
 
     snapshot: Snapshot
-    objects: dict[Key, Object]
     token: str
     warnings: tuple[str, ...]
 
@@ -36,7 +34,7 @@ def prepare(operator: Operator, root_ca: str) -> Prepared:
             pass
     cluster.converge()
     token = _token(cluster, operator.service_account) if operator.service_account else ""
-    return Prepared(cluster.snapshot(), cluster.objects, token, tuple(warnings))
+    return Prepared(cluster.snapshot(), token, tuple(warnings))
 
 
 def _without_authorities(manifest: Manifest) -> Manifest:

@@ -18,6 +18,7 @@ from pathlib import Path
 import psutil
 
 from kubeproof.conformance.operators.harness import guard
+from kubeproof.conformance.operators.harness.activity import newest_pid
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
@@ -66,7 +67,7 @@ class ProcessTree:
         on_line: Callable[[str], None],
     ) -> None:
         self._guard, self._marker, self._on_line = guarded, environment[guard.MARKER], on_line
-        self._others = set(psutil.pids())
+        self._others, self._newest_pids = set(psutil.pids()), deque[bytes](maxlen=3)
         self._partial, self._last = b"", deque[str](maxlen=200)
         try:
             self._process = subprocess.Popen(
@@ -94,6 +95,10 @@ class ProcessTree:
 
     def find_children(self) -> bool:
         """Update `pids`. Returns whether there are new ones. Only processes that were not there at the last look are read."""
+        # A process gets its id a moment before it is listed, so two full looks must follow the creation of the newest.
+        self._newest_pids.append(newest := newest_pid())
+        if self._output.closed or (newest and self._newest_pids.count(newest) == 3):
+            return False
         present = set(psutil.pids())
         for pid in self.pids - present:
             self._guard.tell(-pid)
@@ -125,14 +130,14 @@ class ProcessTree:
 
     def last_output(self) -> str:
         """The last line of output, after the panic if Go has printed a stack."""
-        while self._read():
-            pass
+        self._read()
         lines = [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])]
         panics = [each for each in lines[:-1] if each.startswith(("panic:", "fatal error:"))]
         return " ... ".join(" ".join(each.split())[:SHOWN_MAX] for each in [*panics[:1], *lines[-1:]])
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to all processes."""
+        self._newest_pids.clear()  # a full look also forgets the processes that have ended, whose ids others may get
         self.find_children()
         for pid in self.pids:
             with suppress(ProcessLookupError, PermissionError):
@@ -153,8 +158,7 @@ class ProcessTree:
         for pid in self.pids:
             self._guard.tell(-pid)
         self.pids = set()
-        while self._read():
-            pass
+        self._read()
         self._take(self._partial)
         self._partial = b""
         self._loop.remove_reader(self._output)
@@ -170,21 +174,20 @@ class ProcessTree:
         except (OSError, psutil.Error):
             return False
 
-    def _read(self) -> bool:
-        """Take the output that is there. Returns whether there was any."""
+    def _read(self) -> None:
+        """Take the output that is there: a pipe holds no more than this reads."""
         if self._output.closed:
-            return False
+            return
         try:
             data = os.read(self._output.fileno(), 1 << 16)
         except BlockingIOError:
-            return False
+            return
         if not data:
             self._loop.remove_reader(self._output)
         *lines, rest = (self._partial + data).split(b"\n")
         self._partial = rest[:LINE_MAX]
         for line in lines:
             self._take(line)
-        return bool(data)
 
     def _take(self, line: bytes) -> None:
         if text := line[:LINE_MAX].decode(errors="replace").rstrip():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
@@ -54,9 +55,9 @@ class Replica:
         self.observe(event.object)
         stream.send(event)
 
-    def fixed_ports(self) -> set[int]:
-        """The ports on which it listens that another replica would want, too."""
-        return {port for _, port in self.process.listeners() if port < EPHEMERAL_MIN} - self.launch.ports
+    def fixed_ports(self, listeners: Iterable[tuple[str, int]]) -> tuple[int, ...]:
+        """The ports of its listeners that another replica would want, too."""
+        return tuple(sorted({port for _, port in listeners if port < EPHEMERAL_MIN} - self.launch.ports))
 
     def pause(self) -> None:
         """Stop all its processes, as a frozen machine does."""

@@ -39,7 +39,7 @@ class Harness:
     @property
     def objects(self) -> Mapping[Key, Object]:
         """The objects of the cluster after the setup."""
-        return self._prepared.objects
+        return self._prepared.snapshot.objects
 
     def run(self, test: OperatorTest, judge: Judge | None = None) -> Record:
         """Run a test. No process of it is left afterwards. Raises InvalidInput if the command cannot be executed."""
@@ -52,7 +52,9 @@ class Harness:
             asyncio.Runner(loop_factory=lambda: loop) as runner,
         ):
             site = Site(self._operator, self._guard, Path(folder), self._identity, self._tls)
-            record = runner.run(Play(loop, site, cluster, prepared.token, test, judge).record())
+            play = Play(loop, site, cluster, prepared.token, test, judge)
+            runner.run(play.run())
+        record = play.record()
         processor_s = record.processor_s + time.process_time() - begun
         return record._replace(warnings=(*prepared.warnings, *record.warnings), processor_s=processor_s)
 

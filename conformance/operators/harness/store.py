@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextvars import ContextVar
 from typing import NamedTuple, cast
 
@@ -12,15 +12,13 @@ from kubeproof.conformance.operators.harness.record import Key, Write
 from kubeproof.conformance.serve.http import encoded
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.storage.changes import changes
-from kubeproof.impl.apiserver.storage.objects import PREFIX, end_of_prefix
+from kubeproof.impl.apiserver.storage.objects import PREFIX
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.backend import Backend, Committed
-from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import (
     DeleteRangeRequest,
     PutRequest,
-    RangeRequest,
     RangeResponse,
     Request,
     TxnRequest,
@@ -56,7 +54,7 @@ class Change(NamedTuple):
     @property
     def only_updates_times(self) -> bool:
         """Whether nothing but timestamps differs. Such a write happens or not as a second has passed or not."""
-        if not (self.old and self.new):
+        if not (self.old and self.new) or self.old.get("spec") != self.new.get("spec"):  # a time in a template restarts pods
             return False
         old, new = (TIME.sub(b"", encoded(content(each), is_sorted=True)) for each in (self.old, self.new))
         return old == new
@@ -103,12 +101,6 @@ class ObservedStore(Server):
             if change := _change(each.key, each.previous, each.value):
                 self.observe(change, each.version)
         return applied
-
-    def objects(self) -> Iterator[Change]:
-        """The creation of each object that is there."""
-        stored = cast(RangeResponse, self.read(RangeRequest(f"{PREFIX}/".encode(), end_of_prefix(f"{PREFIX}/")), 0))
-        found = changes(Event(EventType.PUT, each, None) for each in stored.kvs)
-        return filter(None, (_change(each.key, None, each.value) for each in found))
 
     def _effect(self, request: Request, now_ms: int) -> Change | None:
         """What a request would change. The API server writes only by transactions with one comparison and one operation."""
