@@ -14,6 +14,7 @@ from zlib import crc32
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator, OperatorTest, Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Ledger, Pass, Status
+from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import Finding, Oracles, happened, request_of
 from kubeproof.conformance.operators.plan import Plan
@@ -29,7 +30,7 @@ from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4
 """A replay waits this many times as long as a test, so that slow timers of the operator fire."""
-FAULT_FREE_RUNS = 3
+FAULT_FREE_RUNS = VOTERS
 """For each order of the built-in controllers."""
 SAMPLES_MAX = 24
 TESTS_PER_PROCESSOR = 4
@@ -59,7 +60,7 @@ class Campaign:
         self._limits = limits
         self._has_pairs = options.faults > 1 or " + " in (options.replay or "")
         self._tester = Tester(self.operator, plan.invariants, plan.accepted, has_pairs=self._has_pairs)
-        self._controlled: set[int] = set()
+        self._controlled: set[int | None] = set()
         self._seeds = count(1)
         self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
         if not options.resume:
@@ -125,6 +126,7 @@ class Campaign:
                 self.ledger.passed(entry, passed)
             else:
                 self.ledger.undecided(entry)
+        self._controlled &= {finding.step for finding, _ in self._wrong_states()}
 
     # ---- with faults
 
@@ -148,7 +150,7 @@ class Campaign:
             name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", replay or "") if is_single else replay or ""
             found = [case for case in cases if str(case) == name]
             problem = f"no such fault applies to this operator and plan: {name!r}{similar(name, map(str, cases))}"
-        if not found:
+        if not found and (is_single or replay):
             raise InvalidInput("--only" if only else "--replay", None, problem)
         return found
 
@@ -188,13 +190,15 @@ class Campaign:
 
     def _control(self) -> Task | None:
         """A run without a fault that waits as long as a replay, at a step after which a test has had a wrong state."""
-        for first, *_ in self.ledger.groups().values():
-            assert first.failure
-            finding = first.failure.findings[0]
-            if finding.differences and finding.step is not None and finding.step not in self._controlled:
+        for finding, order in self._wrong_states():
+            if finding.step not in self._controlled:
                 self._controlled.add(finding.step)
-                return self._task(Case((), first.case.order), is_replay=True)._replace(last=finding.step)
+                return self._task(Case((), order), is_replay=True)._replace(last=finding.step)
         return None
+
+    def _wrong_states(self) -> list[tuple[Finding, Order]]:
+        firsts = [(first.failure.findings[0], first.case.order) for first, *_ in self.ledger.groups().values() if first.failure]
+        return [(finding, order) for finding, order in firsts if finding.differences]
 
     def _controlled_by(self, outcome: Outcome) -> None:
         if outcome.record.ending.reason == "unexpected-state":

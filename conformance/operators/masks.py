@@ -14,11 +14,13 @@ from itertools import groupby, permutations, takewhile
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.states import EARLIER, OF_SETUP, Fields, Path, State, Value, shown
+from kubeproof.conformance.operators.states import CURRENT, EARLIER, OF_SETUP, Fields, Path, State, Value, shown
 
 Place = tuple[str, Path]
 """The name of an object, and a field of it."""
 
+VOTERS = 3
+"""The runs that decide how many objects are expected. They have the same order of the built-in controllers."""
 GAPS_MAX = 4
 """The time to match a pattern grows with the length of the text to the power of its gaps."""
 RANDOM_MIN = 6
@@ -26,8 +28,11 @@ RANDOM_MIN = 6
 DIGESTS = ("", "sha256", "sha1", "md5")
 """How a value may be contained in another: as it is, or as the start of a checksum."""
 COUNTER = re.compile(
-    r"retr(y|ies)|attempt|(restart|failure|error|reconcile)[-_]?count|[/.-](revision|generation)$", re.IGNORECASE
+    r"retr(y|ies)|attempt|(restart|failure|error|reconcile)[-_]?count"
+    r"|^deployment\.kubernetes\.io/revision$|^pod-template-generation$|^deprecated\.daemonset\.template\.generation$",
+    re.IGNORECASE,
 )
+_GAP, _LINES = "(.+)", r"([\s\S]+)"
 _PIECE = re.compile(r"[\w+/]+=*(?![\w+/=])|[\w+/]+|.", re.DOTALL)
 
 
@@ -43,7 +48,7 @@ class Mask(NamedTuple):
         texts = [each for each in values if isinstance(each, str) and each]
         distinct = sorted(set(texts))
         is_random = len(distinct) == len(texts) or len({re.sub(r"\D", "", each) for each in distinct}) > 1
-        return cls(frozenset(values), _pattern(distinct) if len(distinct) > 1 and is_random else None)
+        return cls(frozenset(values), re.compile(_pattern(distinct)) if len(distinct) > 1 and is_random else None)
 
     def admits(self, value: Value | None) -> bool:
         """Whether a fault-free run could have this value."""
@@ -76,7 +81,8 @@ class Difference(NamedTuple):
         if is_status and "conditions" in self.path and (key == "message" or key.endswith("Time")):
             return True
         is_count = all(each is None or str(each).isdecimal() for each in (self.expected, self.got))
-        return self.expected == EARLIER or bool((is_status or self.path[0] == "metadata") and is_count and COUNTER.search(key))
+        is_counter = (is_status or self.path[0] == "metadata") and is_count and bool(COUNTER.search(key))
+        return is_counter or (self.expected, self.got) == (EARLIER, CURRENT)
 
 
 class Shape(NamedTuple):
@@ -92,9 +98,9 @@ class Shape(NamedTuple):
         """Learn from the objects of this name in each fault-free run.
 
         Their number is never masked: if an object could be missing without a fault, its loss by a fault would pass. It is that
-        of most runs, or that of a `late` one, in which a slow timer has fired.
+        of most of the first runs, or that of a `late` one, in which a slow timer has fired.
         """
-        counts = frozenset({mode(map(len, samples)), *map(len, late)})
+        counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, late)})
         present = [each for each in (*samples, *late) if each and len(each) in counts]
         shape = cls(counts, max(present, key=len, default=()), {}, _fixed_keys(present))
         masks, is_even = {}, len(counts - {0}) == 1
@@ -218,8 +224,14 @@ def _fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str
     }
 
 
-def _pattern(texts: Sequence[str]) -> re.Pattern[str]:
-    """What the texts have in common, with a gap for the words in which they differ."""
+def _pattern(texts: Sequence[str]) -> str:
+    """A regular expression for what the texts have in common, with a gap for the words in which they differ."""
+    lines = [text.split("\n") for text in texts]
+    if len(set(map(len, lines))) == 1 and len(lines[0]) > 1:
+        patterns = [_pattern(each) if len(set(each)) > 1 else re.escape(each[0]) for each in zip(*lines, strict=True)]
+        # Random lines in a row are one value, such as a certificate, whose next one may have a line more.
+        runs = ((pattern, [*run]) for pattern, run in groupby(patterns))
+        return "\n".join(each for pattern, run in runs for each in ([_LINES] if pattern == _GAP and run[1:] else run))
     pieces = [_PIECE.findall(text) for text in texts]
     if len(set(map(len, pieces))) == 1:
         columns = [*zip(*pieces, strict=True)]
@@ -231,11 +243,11 @@ def _pattern(texts: Sequence[str]) -> re.Pattern[str]:
         ]
         if sum(gap for gap, _ in parts) <= GAPS_MAX:
             spelled = [(gap, ["".join(each) for each in zip(*run, strict=True)]) for gap, run in parts]
-            return re.compile("".join(_gap(each) if gap else re.escape(each[0]) for gap, each in spelled))
+            return "".join(_gap(each) if gap else re.escape(each[0]) for gap, each in spelled)
     start = _common(pieces)
     end = _common([each[len(start) :][::-1] for each in pieces])[::-1]
     middles = ["".join(each[len(start) : len(each) - len(end)]) for each in pieces]
-    return re.compile(re.escape("".join(start)) + _gap(middles) + re.escape("".join(end)))
+    return re.escape("".join(start)) + _gap(middles) + re.escape("".join(end))
 
 
 def _common(pieces: Iterable[Sequence[str]]) -> list[str]:
@@ -244,4 +256,4 @@ def _common(pieces: Iterable[Sequence[str]]) -> list[str]:
 
 def _gap(texts: Sequence[str]) -> str:
     is_text = all(each.isprintable() for each in texts)
-    return "(.+)" if is_text else r"([\s\S]+)"
+    return _GAP if is_text else _LINES

@@ -136,7 +136,7 @@ def happened(record: Record) -> tuple[Fault, ...]:
 
 def invariant(name: str, step: int) -> Finding:
     """The finding that an invariant of the plan is violated."""
-    return Finding.of(name, (), f"the invariant {name} is violated in step {step}", step)
+    return Finding.of(name, [name], f"the invariant {name} is violated in step {step}", step)
 
 
 def ending_of(record: Record) -> Iterator[Finding]:

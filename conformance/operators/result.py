@@ -15,7 +15,7 @@ from typing import Any
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.groups import explained, simplest, timeline
-from kubeproof.conformance.operators.harness.inputs import ORDERS
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, ORDERS, Point
 from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import request_of
@@ -138,14 +138,20 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
         yield f"{counted(unconfirmed, 'group')} of tests failed {reason}"
     if missed := ledger.having(Status.NOT_REACHED):
         yield f"the faults of {counted(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
-    tested = {(fault.point.verb, fault.point.resource) for case in campaign.applicable for fault in case.faults if fault.point}
+    tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point}
     for record in campaign.samples if campaign.applicable else ():
         points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
-        if untested := [point for point in points if (point.verb, point.resource) not in tested]:
+        if untested := [point for point in points if not any(_is_alike(point, each) for each in tested)]:
             is_late = record.longest_silence_s > campaign.patience_s
             advice = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
             yield f"no fault was tried at `{untested[0]}`, which {advice if is_late else 'occurs only in some runs'}"
             break
+
+
+def _is_alike(point: Point, tested: Point) -> bool:
+    """Whether a write is of a sort that has got faults. How often an object is updated may depend on a race."""
+    is_named_alike = tested.name in (point.name, ANY_NAME) or point.verb in ("update", "patch")
+    return (point.verb, point.resource) == (tested.verb, tested.resource) and is_named_alike
 
 
 def _covered(campaign: Campaign) -> str:

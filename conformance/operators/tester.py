@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from functools import partial
+from multiprocessing import parent_process
+from multiprocessing.process import BaseProcess
+from threading import Thread
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest
@@ -57,7 +61,10 @@ class Tester:
     def __call__(self, task: Task) -> Outcome:
         from kubeproof.conformance.operators.harness.runner import Harness
 
-        self._harness = harness = self._harness or Harness(self.operator)
+        if self._harness is None:
+            _end_with_parent()
+            self._harness = Harness(self.operator)
+        harness = self._harness
         judge = _Judge(self, task, harness.objects)
         record = harness.run(task.test, judge)
         for step, state in enumerate(record.states):
@@ -115,6 +122,17 @@ class _Judge:
     def _ends_test(self, name: str) -> bool:
         """The runs from which the reference is learnt must be complete."""
         return bool(self._task.reference.expected) and invariant(name, 0).id not in self._tester.accepted
+
+
+def _end_with_parent() -> None:
+    """End this worker as soon as the campaign is killed, not after its test. The harness's guard then ends the operator."""
+
+    def wait(parent: BaseProcess) -> None:
+        parent.join()
+        os._exit(1)
+
+    if parent := parent_process():
+        Thread(target=wait, args=(parent,), daemon=True).start()
 
 
 def _resource(kind: Kind) -> str:

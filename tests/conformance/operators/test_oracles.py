@@ -126,6 +126,11 @@ def wrong_beside_a_random_word(it: History, is_test: bool) -> None:
     it.put("ConfigMap", "a", data={"conf": f"token={it.word()},size={2 + is_test}"})
 
 
+def wrong_between_random_lines(it: History, is_test: bool) -> None:
+    first, second = ("-".join(it.word(4) for _ in range(it.random.randrange(1, 4))) for _ in range(2))
+    it.put("ConfigMap", "a", data={"conf": f"user: {first}\nsize: {2 + is_test}\ntoken: {second}\n"})
+
+
 def random_value_is_empty(it: History, is_test: bool) -> None:
     it.secret("a", password="" if is_test else it.word())
 
@@ -187,6 +192,7 @@ def object_of_the_setup_is_changed(it: History, is_test: bool) -> None:
     ("story", "effect"),
     [
         (wrong_beside_a_random_word, "data.conf of ConfigMap a is token="),
+        (wrong_between_random_lines, "data.conf of ConfigMap a "),
         (random_value_is_empty, 'data.password of Secret a is "", not <hidden'),
         (random_value_is_absent, "status.id of Shop a is absent"),
         (copy_disagrees, "data.url of Secret b disagrees with data.password of Secret a"),

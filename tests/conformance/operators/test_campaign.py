@@ -1,0 +1,268 @@
+"""What a campaign concludes from its runs. A script takes the place of the harness, so that rare outcomes happen at will."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections import Counter
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NamedTuple
+from xml.etree import ElementTree
+
+import pytest
+from click.testing import CliRunner
+
+import kubeproof
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.operators import campaign
+from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, Write
+from kubeproof.conformance.operators.ledger import Case
+from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.workers.executor import InProcess
+from kubeproof.conformance.workers.processes import Processes
+
+runner = pytest.importorskip("kubeproof.conformance.operators.harness.runner")
+PLAN = "# mine\nsteps:\n- create: {apiVersion: v1, kind: Namespace, metadata: {name: a}}\n"
+KILL = "kill-after 1 create configmaps default/a #1"
+TESTS = 2 * (1 + 2 * 5 + 1)
+"""In each order: no fault, five at each write, and `down`."""
+
+
+class Run(NamedTuple):
+    """What happens in a run: the ConfigMaps that the operator creates, and anything unusual."""
+
+    names: str = "ab"
+    value: str = "x"
+    is_reached: bool = True
+    silence_s: float = 0
+    exits: bool = False
+    denied: tuple[Denied, ...] = ()
+    log: str = "ready"
+
+
+Script = Callable[[str, int, OperatorTest], Run | None]
+"""Is given the name of a test, and how often it has run."""
+
+
+class Scripted:
+    def __init__(self, script: Script) -> None:
+        self.script, self.objects, self.runs = script, dict[Key, Any](), Counter[str]()
+
+    def run(self, test: OperatorTest, judge: Judge) -> Record:
+        if judge.expects(0, {}) is False:
+            return Record(test, Ending("unexpected-state", 0), ({},))
+        name = str(Case(test.faults, test.order))
+        run = self.script(name, self.runs[name], test) or Run()
+        self.runs[name] += 1
+        state, writes, ending = {}, [], Ending("completed", 1)
+        for each in run.names:
+            key, metadata = Key("configmaps", "default", each), {"name": each, "uid": f"uid-{each}-{test.seed}"}
+            state[key] = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"k": run.value}}
+            writes.append(
+                Write(1, OPERATOR, "create", key, None, state[key], 1, Point(1, "create", "configmaps", f"default/{each}", 1))
+            )
+            if violated := judge.violated(state, writes[-1]):
+                ending = Ending("invariant", 1, invariants=(*violated,))
+                break
+        else:
+            if run.exits:
+                ending = Ending("exit", 1, "the operator exits with 2: panic")
+            elif judge.expects(1, state) is False:
+                ending = Ending("unexpected-state", 1)
+        states = ({}, state) if ending.reason in ("completed", "unexpected-state") else ({},)
+        timeline = (Entry(1, 0, "step", "create"), *[Entry(1, 1, "fault", name)][: len(test.faults)], Entry(1, 1, "log", run.log))
+        reached = (1 if run.is_reached else None,) * len(test.faults)
+        return Record(test, ending, states, (*writes,), timeline, reached, run.denied, longest_silence_s=run.silence_s)
+
+
+@pytest.fixture
+def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., Counter[str]]:
+    """Install a script, and return how often each test has run."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setattr(campaign, "Processes", lambda _: InProcess())
+    monkeypatch.setattr(campaign, "program_digest", str)
+
+    def install(script: Script, more_of_plan: str = "") -> Counter[str]:
+        Path("plan.yaml").write_text(PLAN + more_of_plan)
+        harness = Scripted(script)
+        monkeypatch.setattr(runner, "Harness", lambda _: harness)
+        return harness.runs
+
+    return install
+
+
+def result(**options: Any) -> Any:
+    return kubeproof.operator("plan.yaml", ["manager", "it's $mine"], **options)
+
+
+def command(*arguments: str) -> tuple[int, str]:
+    done = CliRunner().invoke(cli, [*arguments], standalone_mode=False, catch_exceptions=False)
+    return done.return_value, done.stdout
+
+
+def loses_b(name: str, *_: object) -> Run | None:
+    return Run("a") if name.startswith(("kill-after 1 create configmaps default/a", "reject")) else None
+
+
+def test_holds_says_what_was_covered(scripted: Any) -> None:
+    runs = scripted(lambda *_: None)
+    found = result().require("same_state")
+    assert (found.tests, found.groups, runs[KILL], runs["no fault (reverse)"]) == (TESTS, [], 1, 3)
+    assert found.message.startswith("the operator withstands 11 single faults at 2 writes and 1 step, in 2 orders")
+    assert [*found.not_judged] == ["no_denied_request"]
+
+
+@pytest.mark.parametrize("is_parallel", [False, True])
+def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch: pytest.MonkeyPatch, is_parallel: bool) -> None:
+    runs = scripted(loses_b)
+    if is_parallel:
+        monkeypatch.setattr(campaign, "Processes", Processes)
+    found = result(jobs=3)
+    [group] = found.groups
+    assert (found.verdict, found.property, group.faults[0], len(group.faults)) == ("violated", "same_state", KILL, 6)
+    assert (group.effect, group.diff, group.log) == ("after step 1, ConfigMap b is missing", ["- ConfigMap b"], ["ready"])
+    assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
+
+
+def test_the_replay_command_runs_that_test(scripted: Any) -> None:
+    scripted(lambda name, *_: Run("a") if name == f"{KILL} (reverse)" else None)
+    [group] = result(patience_s=2).groups
+    words = shlex.split(group.replay)
+    assert words[-5:] == ["--patience", "2", "--", "manager", "it's $mine"]
+    code, text = command(*words[1:])
+    assert (code, f"{group.id}: " in text, "(1 selected of 22 tests)" in text) == (1, True, True)
+    with pytest.raises(InvalidInput, match=r"no such fault applies.*did you mean kill-after"):
+        result(replay=KILL.replace("/a", "/c"))
+
+
+def test_a_failure_that_does_not_recur_is_unknown(scripted: Any) -> None:
+    runs = scripted(lambda name, count, _: None if count else loses_b(name))
+    found = result()
+    assert (found.verdict, [each.verdict for each in found.groups], found.properties) == ("unknown", ["unknown"], {})
+    assert {runs[name] for name in found.groups[0].faults} == {3}
+
+
+def test_one_test_that_recurs_is_found_among_others_that_do_not(scripted: Any) -> None:
+    last = "reject 1 create configmaps default/b #1 (reverse)"
+    scripted(lambda name, count, _: None if count and name != last else loses_b(name))
+    found = result()
+    assert (found.verdict, found.groups[0].faults[0]) == ("violated", last)
+
+
+@pytest.mark.parametrize(("never", "verdict"), [("", "holds"), ("reject 1 create configmaps default/b #1", "violated")])
+def test_a_slow_recovery_passes_only_for_the_test_that_shows_it(scripted: Any, never: str, verdict: str) -> None:
+    scripted(lambda name, _, test: loses_b(name) and (Run(silence_s=15) if test.patience_s > 15 and name != never else Run("a")))
+    found = result()
+    assert found.verdict == verdict
+    assert any("delay the operator's recovery by more than 5 s" in each for each in found.notes)
+
+
+@pytest.mark.parametrize(("misses", "verdict"), [(2, "holds"), (3, "unknown")])
+def test_a_fault_that_never_happens_is_no_pass(scripted: Any, misses: int, verdict: str) -> None:
+    scripted(lambda name, count, _: Run(is_reached=name != KILL or count >= misses))
+    found = result()
+    assert (found.verdict, found.not_reached, found.tests) == (verdict, [KILL] * (misses == 3), TESTS - (misses == 3))
+
+
+def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:
+    scripted(lambda *_: Run(""))
+    assert (result().verdict, result().message) == (
+        "unknown",
+        "no fault was tried, since the operator writes nothing in these steps",
+    )
+
+
+def test_an_exit_is_bad_input_without_a_fault_and_a_violation_with_one(scripted: Any) -> None:
+    scripted(lambda *_: Run(exits=True))
+    with pytest.raises(InvalidInput, match=r"plan.yaml:3: without any fault, the operator exits with 2: panic"):
+        result()
+    scripted(lambda name, *_: Run(exits=name.startswith("reject")))
+    assert result().property == "no_exit"
+
+
+@pytest.mark.parametrize("invariant", ["objects('cm').size() < 2", "{eventually: \"objects('cm').size() < 2\"}"])
+def test_an_invariant_that_fails_without_a_fault(scripted: Any, invariant: str) -> None:
+    runs = scripted(lambda *_: None, f"invariants:\n  one: {invariant}\n")
+    found = result()
+    assert (found.property, found.groups[0].fault, runs[KILL]) == ("one", None, 0)
+    assert found.message.endswith("without any fault")
+    assert command(*shlex.split(found.groups[0].replay)[1:])[0] == 1
+
+
+def test_a_state_that_depends_on_the_order_of_controllers(scripted: Any) -> None:
+    scripted(lambda _name, _count, test: Run("a" if test.order == "reverse" else "ab"))
+    assert [(each.verdict, each.faults) for each in result().groups] == [("violated", ["no fault (reverse)"])]
+
+
+def test_a_value_that_changes_with_the_hour_is_learnt_later(scripted: Any) -> None:
+    runs = scripted(lambda *_: Run(value=f"at {7 + (runs.total() > 10)} o'clock"))
+    assert result().require().masks == ["ConfigMap a: data.k", "ConfigMap b: data.k"]
+
+
+def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
+    def script(name: str, _: int, test: OperatorTest) -> Run | None:
+        return Run("abc", silence_s=15 * (not test.faults)) if name == KILL or test.patience_s > 15 else None
+
+    scripted(script)
+    found = result()
+    assert (found.verdict, found.groups) == ("unknown", [])
+    assert (
+        found.message == "no fault was tried at `1 create configmaps default/c #1`, which follows a slow timer: use --patience 30"
+    )
+
+
+def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
+    scripted(lambda name, *_: loses_b(name) and Run("a", denied=(Denied("get", "", "secrets", "default"),) * (name == KILL)))
+    [group] = result().groups
+    assert command("operator", "plan.yaml", "--accept", group.id) == (0, "")
+    assert Path("plan.yaml").read_text() == f"{PLAN}accept:\n- {group.id}\n"
+    found = result(service_account="default/manager")
+    assert [(each.property, each.faults) for each in found.groups] == [("no_denied_request", [KILL])]
+    assert [each["message"] for each in found.denied] == [f"get secrets in default, only after a fault, such as `{KILL}`"]
+    code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "--", "manager")
+    assert (code, f"accepted: {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
+
+
+def test_pairs_come_closest_first_and_can_be_replayed(scripted: Any) -> None:
+    pair = f"{KILL} + reject 1 create configmaps default/b #1"
+    runs = scripted(lambda name, *_: Run("a" if name.startswith(pair) else "abc"))
+    assert result().holds
+    [group] = result(faults=2).groups
+    seconds = [re.findall(r"default/(\w) #1", name)[-1] for name in runs if " + " in name]
+    assert (group.faults[0], seconds) == (pair, sorted(seconds))
+    assert [each.faults for each in result(replay=group.faults[1]).groups] == [[f"{pair} (reverse)"]]
+
+
+def test_a_limit_is_no_pass_and_resume_continues(scripted: Any) -> None:
+    def script(*_: object) -> None:
+        if runs.total() == 16 and not is_resumed:
+            raise LimitReached("time limit of 9 s reached")
+
+    runs, is_resumed = scripted(script), False
+    code, text = command("operator", "plan.yaml", "--", "manager")
+    assert (code, f"time limit of 9 s reached after 12 of {TESTS} tests; --resume continues" in text) == (2, True)
+    is_resumed = True
+    code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
+    assert (code, f"({TESTS} tests" in text, "10 tests passed in an interrupted run" in text, runs[KILL]) == (0, True, True, 1)
+    assert "interrupted" not in command("operator", "plan.yaml", "--resume", "--", "manager")[1]
+
+
+def test_results_for_other_tools(scripted: Any) -> None:
+    text = "</pre><script>alert(1)</script>\x1b[2J"
+    scripted(lambda name, *_: Run(value=text, log=text) if name == KILL else loses_b(name))
+    files = ["--junit", "j.xml", "--sarif", "s.json", "--report", "p.html", "--out", "out"]
+    code, printed = command("operator", "plan.yaml", "--json", *files, "--", "manager")
+    groups = json.loads(printed)["groups"]
+    assert (code, len(groups)) == (1, 2)
+    assert text in Path(groups[0]["file"]).read_text()
+    findings = json.loads(Path("s.json").read_text())["runs"][0]["results"]
+    assert [each["locations"][0]["physicalLocation"]["region"]["startLine"] for each in findings] == [3, 3]
+    assert all(each["replay"] in str(ElementTree.parse("j.xml").findtext("*/failure")) for each in groups)
+    page = Path("p.html").read_text()
+    assert ("<script>alert" in page, "&lt;script&gt;alert" in page, '<li class="fault">' in page) == (False, True, True)
+    assert "\x1b" not in command("operator", "plan.yaml", "--", "manager")[1]
