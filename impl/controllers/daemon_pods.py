@@ -72,12 +72,13 @@ def by_target(pods: Iterable[Object]) -> dict[str, list[Object]]:
     """The pods by the nodes for which they were made, the oldest first. Those that have ended and are being deleted are gone."""
     found = defaultdict(list)
     for pod in sorted(pods, key=_age):
-        if (node := _target(pod)) and not (has_ended(pod) and is_deleted(pod)):
+        if (node := target_of(pod)) and not (has_ended(pod) and is_deleted(pod)):
             found[node].append(pod)
     return dict(found)
 
 
-def _target(pod: Object) -> str:
+def target_of(pod: Object) -> str:
+    """The node for which a pod was made, or ""."""
     required = ((pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}).get(REQUIRED) or {}
     fields = [field for term in required.get("nodeSelectorTerms") or () for field in term.get("matchFields") or ()]
     return str(

@@ -23,6 +23,7 @@ from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_o
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history_of, latest_revision
 from kubeproof.impl.controllers.template_hash import template_hash
+from kubeproof.impl.controllers.ties import Pick, first
 
 BURST = 250
 """The most pods that one step creates or deletes."""
@@ -45,7 +46,7 @@ class Memory(NamedTuple):
     backoffs: tuple[Backoff, ...] = ()
 
 
-def _reconcile(view: View, memory: Memory | None, key: Key, now: float) -> Step:
+def _reconcile(pick: Pick, view: View, memory: Memory | None, key: Key, now: float) -> Step:
     daemon_set = view.get(DAEMON_SETS, key)
     if daemon_set is None or is_deleted(daemon_set):
         return None
@@ -60,7 +61,7 @@ def _reconcile(view: View, memory: Memory | None, key: Key, now: float) -> Step:
     memory = _without_outdated(memory, daemon_set, now)
     changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs})
     if not any(changes) and daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
-        changes = replace_outdated(daemons)
+        changes = replace_outdated(daemons, pick)
     problem = yield from _apply(daemons, changes)
     live = {labels_of(pod).get(REVISION_LABEL) for pod in found} | {hash_}
     used = [each for each in history if labels_of(each).get(REVISION_LABEL) in live]
@@ -124,10 +125,10 @@ def _apply(daemons: Daemons, changes: Changes) -> Generator[Request, Response, s
 def _status(daemons: Daemons) -> Object:
     """Of each node the oldest pod counts."""
     wanted = [node for node, fit in daemons.fits.items() if fit.runs]
-    first = [daemons.pods[node][0] for node in wanted if node in daemons.pods]
-    available = sum(map(daemons.is_available, first))
+    oldest = [daemons.pods[node][0] for node in wanted if node in daemons.pods]
+    available = sum(map(daemons.is_available, oldest))
     counts = {
-        "updatedNumberScheduled": sum(is_updated(daemons.daemon_set, daemons.hash, pod) for pod in first),
+        "updatedNumberScheduled": sum(is_updated(daemons.daemon_set, daemons.hash, pod) for pod in oldest),
         "numberAvailable": available,
         "numberUnavailable": len(wanted) - available,
         "observedGeneration": daemons.daemon_set["metadata"]["generation"],
@@ -138,9 +139,9 @@ def _status(daemons: Daemons) -> Object:
         | kept
         | {
             "desiredNumberScheduled": len(wanted),
-            "currentNumberScheduled": len(first),
+            "currentNumberScheduled": len(oldest),
             "numberMisscheduled": sum(node in daemons.pods and not fit.runs for node, fit in daemons.fits.items()),
-            "numberReady": sum(map(is_ready, first)),
+            "numberReady": sum(map(is_ready, oldest)),
         }
     )
 
@@ -175,13 +176,15 @@ def _is_wrong(fit: Fit, *, is_present: bool) -> bool:
     return not fit.stays if is_present else fit.runs
 
 
-DAEMON_SET = Controller(
-    "daemon-set-controller",
-    (
+def daemon_set(pick: Pick = first) -> Controller:
+    """The controller for all DaemonSets. `pick` decides which nodes a rolling update takes next."""
+    watches = (
         Watched(DAEMON_SETS),
         Watched(PODS, claimer_keys("DaemonSet", DAEMON_SETS)),
         Watched(NODES, _node_keys),
         Watched(CONTROLLER_REVISIONS, no_keys),
-    ),
-    _reconcile,
-)
+    )
+    return Controller("daemon-set-controller", watches, partial(_reconcile, pick))
+
+
+DAEMON_SET = daemon_set()

@@ -8,6 +8,7 @@ from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.daemon_pods import Fit, is_updated
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import is_available, is_deleted
+from kubeproof.impl.controllers.ties import Pick
 
 
 class Changes(NamedTuple):
@@ -49,15 +50,15 @@ def surge_of(daemons: Daemons) -> int:
     return daemons.limit("maxSurge", 1)
 
 
-def replace_outdated(daemons: Daemons) -> Changes:
+def replace_outdated(daemons: Daemons, pick: Pick) -> Changes:
     """The next changes of a rolling update. Old pods that are not available are replaced whatever the limits are."""
     total = sum(fit.runs for fit in daemons.fits.values())
     surge, unavailable = daemons.limit("maxSurge", total), daemons.limit("maxUnavailable", total)
     nodes = {*daemons.pods, *[node for node, fit in daemons.fits.items() if fit.runs]}
     pairs = {node: _old_and_new(daemons, node) for node in sorted(nodes, reverse=True)}  # Kubernetes takes them in any order
     if surge:
-        return _create_first(daemons, pairs, surge, total)
-    return _delete_first(daemons, pairs, unavailable or 1)
+        return _create_first(daemons, pairs, surge, total, pick)
+    return _delete_first(daemons, pairs, unavailable or 1, pick)
 
 
 Pair = tuple[Object | None, Object | None]
@@ -70,7 +71,7 @@ def _old_and_new(daemons: Daemons, node: str) -> Pair:
     return old[0] if old else None, new[0] if new else None
 
 
-def _delete_first(daemons: Daemons, pairs: dict[str, Pair], limit: int) -> Changes:
+def _delete_first(daemons: Daemons, pairs: dict[str, Pair], limit: int, pick: Pick) -> Changes:
     broken, healthy, missing = [], [], 0
     for old, new in pairs.values():
         if old is None or new is not None:
@@ -79,10 +80,10 @@ def _delete_first(daemons: Daemons, pairs: dict[str, Pair], limit: int) -> Chang
             healthy.append(old)
         else:
             broken.append(old)
-    return Changes([], broken + healthy[: max(0, limit - missing - len(broken))])
+    return Changes([], [*broken, *pick(healthy, max(0, limit - missing - len(broken)))])
 
 
-def _create_first(daemons: Daemons, pairs: dict[str, Pair], limit: int, total: int) -> Changes:
+def _create_first(daemons: Daemons, pairs: dict[str, Pair], limit: int, total: int, pick: Pick) -> Changes:
     """Old pods of nodes that are to have none any more stay as long as they are needed to have enough available ones."""
     urgent: list[str] = []
     others: list[str] = []
@@ -102,5 +103,5 @@ def _create_first(daemons: Daemons, pairs: dict[str, Pair], limit: int, total: i
             (unneeded if daemons.is_available(old) else surplus).append(old)
         else:
             (others if daemons.is_available(old) else urgent).append(node)
-    surplus += unneeded[: max(0, available - total)]
-    return Changes(urgent + others[: max(0, limit - waiting)], surplus)
+    surplus += pick(unneeded, max(0, available - total))
+    return Changes([*urgent, *pick(others, max(0, limit - waiting))], surplus)

@@ -11,6 +11,7 @@ from math import log2
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.controllers.pods import is_active, is_ready, phase, ready_since
+from kubeproof.impl.controllers.ties import Pick
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 VALID_COST = re.compile("0|[1-9][0-9]*|-[0-9]+")
@@ -32,7 +33,7 @@ def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) ->
     Ages are compared by the logarithm of their nanoseconds. If it is equal for different ages, the uid decides, which is random:
     so of pods of similar age not always the youngest goes, and 7 decides only between pods that became ready in the same second.
     """
-    crowds = Counter(pod["spec"].get("nodeName", "") for pod in neighbours if is_active(pod))
+    crowds = _crowds(neighbours)
 
     def compare(one: Object, other: Object) -> int:
         return (
@@ -45,6 +46,19 @@ def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) ->
         )
 
     return sorted(pods, key=cmp_to_key(compare))
+
+
+def least_missed(pods: Iterable[Object], neighbours: Sequence[Object], now: float, count: int, pick: Pick) -> list[Object]:
+    """The first `count` pods by loss. Of those that differ only in ages and restarts, `pick` takes the last ones."""
+    ordered, crowds = by_loss(pods, neighbours, now), _crowds(neighbours)
+    ranks = [(_state(pod), _cost(pod), crowds[pod["spec"].get("nodeName", "")]) for pod in ordered]
+    certain = ranks.index(ranks[count - 1])
+    tied = [pod for pod, rank in zip(ordered, ranks, strict=True) if rank == ranks[certain]]
+    return [*ordered[:certain], *pick(tied, count - certain)]
+
+
+def _crowds(neighbours: Iterable[Object]) -> Counter[str]:
+    return Counter(pod["spec"].get("nodeName", "") for pod in neighbours if is_active(pod))
 
 
 def by_progress(pods: Iterable[Object]) -> list[Object]:

@@ -18,7 +18,7 @@ from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
 from kubeproof.impl.controllers.batches import create_slowly
 from kubeproof.impl.controllers.bugs import Bugs
-from kubeproof.impl.controllers.deletion_order import by_loss
+from kubeproof.impl.controllers.deletion_order import least_missed
 from kubeproof.impl.controllers.pods import (
     available_in_s,
     condition,
@@ -29,25 +29,26 @@ from kubeproof.impl.controllers.pods import (
     is_terminating,
     pod_of,
 )
+from kubeproof.impl.controllers.ties import Pick, first
 
 BURST = 500
 """The most pods that one step creates or deletes."""
 FAILURE = "ReplicaFailure"
 
 
-def replica_set(bugs: Bugs) -> Controller:
+def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
     """The controller for all ReplicaSets."""
     pods = Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS))
-    return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs, REPLICA_SETS))
+    return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs, pick, REPLICA_SETS))
 
 
 def replication_controller(bugs: Bugs) -> Controller:
     """The controller for all ReplicationControllers."""
     watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
-    return Controller("replication-controller", watches, partial(_reconcile, bugs, REPLICATION_CONTROLLERS))
+    return Controller("replication-controller", watches, partial(_reconcile, bugs, first, REPLICATION_CONTROLLERS))
 
 
-def _reconcile(bugs: Bugs, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
     """Create what is missing or delete what is too much, then count the pods as they were before."""
     replica_set = view.get(resource, key)
     if replica_set is None:
@@ -56,7 +57,7 @@ def _reconcile(bugs: Bugs, resource: Resource, view: View, _memory: None, key: K
     pods = yield from claim(replica_set, resource, PODS, [pod for pod in found if is_active(pod)])
     own = [pod for pod in found if controller_of(pod) == replica_set["metadata"]["uid"]]
     terminating = [pod for pod in own if is_terminating(pod) and selects(replica_set, pod)]
-    problem = "" if is_deleted(replica_set) else (yield from _scale(bugs, view, replica_set, pods, now))
+    problem = "" if is_deleted(replica_set) else (yield from _scale(bugs, pick, view, replica_set, pods, now))
     status = _status(replica_set, pods, terminating, problem, now)
     if resource == REPLICATION_CONTROLLERS:
         del status["terminatingReplicas"]
@@ -66,7 +67,9 @@ def _reconcile(bugs: Bugs, resource: Resource, view: View, _memory: None, key: K
     return Next(after_s=available_in_s(pods, min_ready_s, now), has_failed=bool(problem))
 
 
-def _scale(bugs: Bugs, view: View, replica_set: Object, pods: list[Object], now: float) -> Generator[Request, Response, str]:
+def _scale(
+    bugs: Bugs, pick: Pick, view: View, replica_set: Object, pods: list[Object], now: float
+) -> Generator[Request, Response, str]:
     """Returns the message of a failure, or ""."""
     surplus = len(pods) - replica_set["spec"]["replicas"]
     if surplus < 0:
@@ -75,7 +78,7 @@ def _scale(bugs: Bugs, view: View, replica_set: Object, pods: list[Object], now:
         return problem
     problem = ""
     if surplus:
-        for pod in by_loss(pods, _neighbours(view, replica_set), now)[: min(surplus, BURST)]:
+        for pod in least_missed(pods, _neighbours(view, replica_set), now, min(surplus, BURST), pick):
             checked = ("uid",) if bugs.released_pods_deleted else ("uid", "resourceVersion")
             preconditions = {name: pod["metadata"][name] for name in checked}
             response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"], preconditions=preconditions)

@@ -162,13 +162,13 @@ def _protects(state: CycleState, budget: ObjectInfo, pod: PodInfo) -> bool:
 
 def _best(candidates: Sequence[Candidate]) -> list[Candidate]:
     """The candidates that do the least harm."""
-    harm = [_harm(each) for each in candidates]
-    least = min(harm, key=lambda each: each[:4])[:4]
-    latest = max([start for *rest, start in harm if tuple(rest) == least])
-    return [each for each, (*rest, start) in zip(candidates, harm, strict=True) if tuple(rest) == least and start == latest]
+    harms = [harm(each) for each in candidates]
+    least = min(harms, key=lambda each: each[:4])[:4]
+    latest = max([start for *rest, start in harms if tuple(rest) == least])
+    return [each for each, (*rest, start) in zip(candidates, harms, strict=True) if tuple(rest) == least and start == latest]
 
 
-def _harm(candidate: Candidate) -> tuple[int, int, int, int, str]:
+def harm(candidate: Candidate) -> tuple[int, int, int, int, str]:
     """Violated budgets, the highest priority, the sum of priorities and the number of victims; at last the earliest start among
     the most important ones, which should be late."""
     victims = candidate.victims

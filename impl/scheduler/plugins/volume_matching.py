@@ -3,7 +3,7 @@ plugins/volumebinding/binder.go)."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -99,7 +99,7 @@ def _why_not_provisioned(snapshot: Snapshot, claim: ObjectInfo, node: NodeInfo) 
     found = storage_class(snapshot, claim)
     if found is None or (found.object.get("provisioner") or "") in NO_PROVISIONER:
         return CANNOT_BIND
-    if not _allows(found, node):
+    if not allows(found.object, node.labels):
         return CANNOT_BIND
     driver = snapshot.get("csidrivers", found.object["provisioner"])
     if driver is None or not driver.spec.get("storageCapacity") or not _size(claim):
@@ -108,11 +108,11 @@ def _why_not_provisioned(snapshot: Snapshot, claim: ObjectInfo, node: NodeInfo) 
     return None if any(_has_space(each, claim, node) for each in capacities) else NO_SPACE
 
 
-def _allows(storage_class: ObjectInfo, node: NodeInfo) -> bool:
-    """Whether the class makes volumes for this place."""
-    terms = [each.get("matchLabelExpressions") for each in storage_class.object.get("allowedTopologies") or ()]
+def allows(storage_class: Object, labels: Mapping[str, str]) -> bool:
+    """Whether the class makes volumes for a node with these labels."""
+    terms = [each.get("matchLabelExpressions") for each in storage_class.get("allowedTopologies") or ()]
     return not terms or any(
-        all(node.labels.get(each["key"]) in each["values"] for each in expressions) for expressions in terms if expressions
+        all(labels.get(each["key"]) in each["values"] for each in expressions) for expressions in terms if expressions
     )
 
 
