@@ -75,6 +75,11 @@ class Limits:
         part = Limits(seconds, self._memory_limit_mb)
         return self if self._deadline is not None and self._deadline < time.monotonic() + seconds else part
 
+    @property
+    def has_time_limit(self) -> bool:
+        """Whether work that goes on until a limit is reached would end."""
+        return self._deadline is not None
+
     def check(self) -> None:
         """Raise LimitReached if a limit is exceeded. Costs some microseconds: call it every few hundred events."""
         if self._deadline is not None and time.monotonic() > self._deadline:

@@ -35,6 +35,7 @@ Verb = Literal[
     "drained",
     "uncordon",
     "fail",  # `target` is a Node, a Zone (followed by its Nodes), or the Component whose leader is lost
+    "take_over",  # a new leader of the Component `target` begins
     "taint",  # the node is found unreachable, and its pods are marked as not ready
 ]
 

@@ -34,6 +34,8 @@ class Invariant:
     when: Literal["always", "eventually"]
     holds: Callable[[Callable[[str], Sequence[Json]]], bool]
     """Is called with a function that lists the objects of a resource, such as `pods`."""
+    text: str = ""
+    """The expression. If it is given and does not speak of nodes, equal nodes need not be told apart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +43,7 @@ class Problem:
     """A cluster with its workloads."""
 
     objects: tuple[Json, ...]
-    """Nodes and all other objects, each with `kind` and, if the kind has one, a namespace. Pods on nodes are where the search starts."""
+    """Nodes and all other objects, with their kinds and namespaces. Pods on nodes are where the search starts."""
     old: tuple[Json, ...] | None = None
     """The version that is deployed. If it is given, it is what gets installed, and a rollout applies `objects`."""
     invariants: tuple[Invariant, ...] = ()

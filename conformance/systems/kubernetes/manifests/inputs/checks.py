@@ -27,5 +27,6 @@ class Check:
 def checked_invariants(given: Iterable[invariants.Invariant]) -> tuple[Invariant, ...]:
     """The properties. Raises InvalidInput for a kind or field that no state has."""
     return tuple(
-        Invariant(each.name, "eventually" if each.is_eventual else "always", Check(each.resolved(READABLE))) for each in given
+        Invariant(each.name, "eventually" if each.is_eventual else "always", Check(each.resolved(READABLE)), each.expression)
+        for each in given
     )

@@ -1,0 +1,125 @@
+"""What an exploration assumes, what it leaves out, and which events cannot happen."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory, is_built_in
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, request_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
+from kubeproof.conformance.systems.kubernetes.sentences import counted
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN
+
+NOT_RUN = {
+    "CronJob": "its Jobs are not run",
+    "ReplicationController": "its controller is not run",
+    "CSINode": "limits of attached volumes are not counted",
+    "CSIStorageCapacity": "storage never runs out",
+    "MutatingWebhookConfiguration": "webhooks are not called",
+    "ValidatingWebhookConfiguration": "webhooks are not called",
+}
+POD_FIELDS = {
+    "resourceClaims": "its claims of devices are taken as granted on every node",
+    "schedulingGates": "its scheduling gates are taken as removed",
+    "readinessGates": "its readiness gates are taken as passed",
+    "activeDeadlineSeconds": "the activeDeadlineSeconds of its pods never pass",
+}
+UNCOUNTED = ("count/replicasets.apps", "count/controllerrevisions.apps")
+
+
+def why_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
+    """Why an event cannot happen, or ""."""
+    events = {each for stage in stages for each in stage.events}
+    workloads = [each for each in inventory.workloads if not each.is_load]
+    if not workloads:
+        return "the input has no workload"
+    if "zone_loss" in events and len({each["metadata"]["labels"].get(ZONE) for each in inventory.nodes} - {None, ""}) < 2:
+        return "the nodes are in fewer than two zones"
+    if "scale" in events and not any(each.limits for each in workloads):
+        return "no workload has a HorizontalPodAutoscaler"
+    if any(stage.versions for stage in stages) and not any(each.ref.kind in ROLLING for each in workloads):
+        return "the input has no Deployment, StatefulSet or DaemonSet"
+    return ""
+
+
+def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
+    """What the verdicts rest on."""
+    inventory, problem = cluster.inventory, cluster.inventory.problem
+    stages = [stage for each in events for stage in each]
+    names, kinds = {each for stage in stages for each in stage.events}, {each.ref.kind for each in inventory.workloads}
+    candidates = {
+        "The scheduler's scores count, as if all nodes were equally loaded; of the best nodes it may take any.": problem.scores
+        == "even",
+        "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
+        "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and problem.scores == "even",
+        "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
+        "Controllers see fresh statuses, and finish each reconcile, except in a failover.": True,
+        "A pod of the dump that is not ready stays so; its replacement becomes ready.": inventory.is_dump,
+        "Pods of Jobs complete before an event begins.": "Job" in kinds,
+        "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": names
+        & {"drain", "upgrade"},
+        "A failed node never returns, and nobody deletes its Node or its pods by force.": names & {"node_loss", "zone_loss"},
+        "The event failover alone means a failover during a rollout.": any({*each.events} == {"failover"} for each in stages),
+        "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
+    }
+    return *[text for text, applies in candidates.items() if applies], *inventory.storage.assumptions
+
+
+def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
+    """What the input has and the search leaves out."""
+    problem, notes = inventory.problem, []
+    foreign = Counter([each["kind"] for each in problem.objects if not is_built_in(each)])
+    notes += [
+        Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run")
+        for kind, count in foreign.items()
+    ]
+    for kind, consequence in NOT_RUN.items():
+        if found := inventory.of_kind(kind):
+            subject = ref_of(found[0]) if len(found) == 1 else None
+            notes.append(Note(subject, f"{subject or counted(len(found), kind)}: {consequence}"))
+    if load := sum(each.is_load for each in inventory.workloads):
+        notes.append(
+            Note(
+                None,
+                f"{counted(load, 'pod')} of other controllers: only load, which nobody replaces, and whose budgets stop no drain",
+            )
+        )
+    scaled = {(each.ref.namespace, each.ref.name) for each in inventory.workloads if each.limits}
+    for each in inventory.of_kind("HorizontalPodAutoscaler"):
+        if (each["metadata"]["namespace"], each["spec"]["scaleTargetRef"]["name"]) not in scaled:
+            notes.append(Note(ref_of(each), f"{ref_of(each)}: its target is no workload of the input"))
+    for each in inventory.of_kind("ResourceQuota"):
+        notes += [
+            Note(ref_of(each), f"{ref_of(each)}: {name} is not counted")
+            for name in UNCOUNTED
+            if name in (each["spec"].get("hard") or ())
+        ]
+    for workload in [each for each in inventory.workloads if not each.is_load]:
+        notes += [
+            Note(workload.ref, f"{workload.ref}: {text}")
+            for text in dict.fromkeys(_left_out(workload, inventory.samples[workload]))
+        ]
+    return tuple(notes)
+
+
+def _left_out(workload: Workload, pods: Sequence[PodInfo]) -> Iterator[str]:
+    for pod in pods:
+        yield from [text for name, text in POD_FIELDS.items() if pod.spec.get(name)]
+        if pod.scheduler_name != "default-scheduler":
+            yield f"the default scheduler stands in for {pod.scheduler_name}"
+        if any("ephemeral" in each for each in pod.spec.get("volumes") or ()):
+            yield "its ephemeral volumes can be provisioned on every node, and use no quota"
+    if workload.limits and any(_deletes_claims(each) for each in workload.versions):
+        yield "its claims stay when it is scaled down"
+    if workload.ref.kind != "Pod" and any(request_of(PodInfo(each)) != request_of(pods[0]) for each in workload.pods):
+        yield "its pods request other resources than its template, which counts instead"
+
+
+def _deletes_claims(value: Json) -> bool:
+    return bool((value["spec"].get("persistentVolumeClaimRetentionPolicy") or {}).get("whenScaled") == "Delete")

@@ -1,0 +1,216 @@
+"""The API server of the reference, for what does not change during a search: defaults, admission, quotas and evictions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Generator, Iterable, Sequence
+from random import Random
+from typing import Any
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.state import LONG_AGO, NOW, BudgetStatus
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.impl.client.requests import (
+    NAMESPACES,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    SERVICE_ACCOUNTS,
+    Resource,
+    create,
+    get,
+    merge,
+    replace,
+)
+from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.controllers.kinds import BY_NAME
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.resource_quota import resource_quota
+
+RESOURCES = {kind: stored.resource for (_, kind), stored in BY_NAME.items()}
+"""The built-in kinds by their names."""
+STORED = (
+    "Namespace",
+    "PriorityClass",
+    "RuntimeClass",
+    "StorageClass",
+    "ServiceAccount",
+    "LimitRange",
+    "ResourceQuota",
+    "ValidatingAdmissionPolicy",
+    "ValidatingAdmissionPolicyBinding",
+    "MutatingAdmissionPolicy",
+    "MutatingAdmissionPolicyBinding",
+)
+"""The kinds that admission reads, in the order in which they are created."""
+CREATED, CONFLICT = 201, 409
+SUBJECT = "evicted"
+
+
+class Api:
+    """A server with the objects that admission reads. Calls leave it as it was."""
+
+    def __init__(self, objects: Sequence[Json]) -> None:
+        self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES)
+        self._prepared: set[tuple[str, str]] = set()
+        self._admitted: dict[str, Json | str] = {}
+        self.quotas: dict[str, list[Json]] = {}
+        for kind in STORED:
+            for value in [each for each in objects if each["kind"] == kind]:
+                stored = self._created(value, is_dry_run=False)
+                if kind == "ResourceQuota":
+                    self.quotas.setdefault(stored["metadata"]["namespace"], []).append(stored)
+
+    def handle(self, request: Request, *, is_dry_run: bool = False) -> Response:
+        """Send a request to the server."""
+        return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request)
+
+    def namespaces(self) -> list[Json]:
+        """All namespaces so far."""
+        return [*self.handle(get(NAMESPACES.everywhere)).body["items"]]
+
+    def defaulted(self, value: Json) -> Json:
+        """An object as the server would store it. Raises InvalidInput."""
+        return self._created(value, is_dry_run=True)
+
+    def require_update(self, old: Json, new: Json) -> None:
+        """Raise InvalidInput unless the server lets one version of an object replace another."""
+        path = RESOURCES[old["kind"]].path(*key_of(old))
+        self._created(old, is_dry_run=False)
+        response = self.handle(replace(path, _as_written(new)), is_dry_run=True)
+        self.handle(Request("DELETE", path, query={"propagationPolicy": "Background"}))
+        if response.code >= 400:
+            raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {response.body['message']}")
+
+    def admitted(self, namespace: str, pod: Json) -> Json | str:
+        """A pod after admission, or the reason why it is rejected. Quotas are not yet asked."""
+        text = json.dumps([namespace, pod])
+        if text not in self._admitted:
+            self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
+            response = self.handle(create(PODS.path(namespace), _named(pod)), is_dry_run=True)
+            self._admitted[text] = _stable(response.body) if response.code == CREATED else response.body["message"]
+        return self._admitted[text]
+
+    def quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
+        """The reason why quotas reject an object beside those that are present, or ""."""
+        if namespace not in self.quotas:
+            return ""
+        statuses = self._quota_statuses(namespace, present)
+        for path, status in statuses.items():
+            self.handle(merge(path, {"status": status}))
+        response = self.handle(create(resource.path(namespace), _named(value)), is_dry_run=True)
+        for path in statuses:
+            self.handle(merge(path, {"status": {"hard": None, "used": None}}))
+        return "" if response.code == CREATED else str(response.body["message"])
+
+    def exceeds_quota(self, namespace: str, present: Iterable[Json]) -> bool:
+        """Whether these objects use more than a quota of their namespace allows."""
+        statuses = self._quota_statuses(namespace, present).values()
+        return any(
+            parse(used).nanos > parse(each["hard"][name]).nanos for each in statuses for name, used in each["used"].items()
+        )
+
+    def _quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
+        view, statuses = view_of([*self.quotas[namespace], *present]), {}
+        for quota in self.quotas[namespace]:
+            for request in resource_quota(DEFAULT).reconcile(view, None, key_of(quota), NOW):
+                assert isinstance(request, Request)
+                statuses[request.path] = json.loads(request.body)["status"]
+                break
+        return statuses
+
+    def _created(self, value: Json, *, is_dry_run: bool) -> Json:
+        namespace, resource = value["metadata"].get("namespace", ""), resource_of(value)
+        if namespace:
+            self._prepare(namespace, "default")
+        response = self.handle(create(resource.path(namespace), _as_written(value)), is_dry_run=is_dry_run)
+        if response.code == CONFLICT:
+            response = self.handle(get(resource.path(*key_of(value))))
+        if response.code >= 400:
+            raise InvalidInput(str(ref_of(value)), None, f"is rejected by the API server: {response.body['message']}")
+        return _stable(response.body)
+
+    def _prepare(self, namespace: str, account: str) -> None:
+        if (namespace, account) not in self._prepared:
+            self._prepared.add((namespace, account))
+            self.handle(create(NAMESPACES.everywhere, {"metadata": {"name": namespace}}))
+            self.handle(create(SERVICE_ACCOUNTS.path(namespace), {"metadata": {"name": account}}))
+
+
+def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
+    """The reason why the eviction of a pod is rejected or "", and the statuses of its budgets afterwards."""
+    api, namespace = Api(()), pod["metadata"]["namespace"]
+    paths = [POD_DISRUPTION_BUDGETS.path(*key_of(budget)) for budget, _ in budgets]
+    # An eviction reads only labels and status. A server of its own has no admission that could reject the stand-in.
+    body = {"metadata": {"name": SUBJECT, "labels": pod["metadata"].get("labels") or {}}}
+    body["spec"] = {"containers": [{"name": "main", "image": "any"}]}
+    api.admitted(namespace, body)
+    api.handle(create(PODS.path(namespace), body))
+    api.handle(merge(f"{PODS.path(namespace, SUBJECT)}/status", {"status": pod["status"]}))
+    for path, (budget, status) in zip(paths, budgets, strict=True):
+        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), _as_written(budget)))
+        api.handle(merge(f"{path}/status", {"status": budget_status_json(status)}))
+    request = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": SUBJECT}}
+    response = api.handle(create(f"{PODS.path(namespace, SUBJECT)}/eviction", request))
+    causes = (response.body.get("details") or {}).get("causes") or [response.body]
+    after = tuple([budget_status(api.handle(get(path)).body["status"]) for path in paths])
+    return "" if response.code == CREATED else causes[0]["message"], after
+
+
+STATUS_FIELDS = ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "observedGeneration")
+
+
+def budget_status(status: Json) -> BudgetStatus:
+    """What matters of the status of a budget."""
+    return BudgetStatus(*[status.get(name, 0) for name in STATUS_FIELDS])
+
+
+def budget_status_json(status: BudgetStatus) -> Json:
+    """The status of a budget as the API has it."""
+    return dict(zip(STATUS_FIELDS, status, strict=True))
+
+
+def resource_of(value: Json) -> Resource:
+    """The collection of a built-in object, in the version in which it is written."""
+    version = value.get("apiVersion")
+    resource = RESOURCES[value["kind"]]
+    return resource._replace(group_version=f"/apis/{version}") if version and "/" in version else resource
+
+
+def view_of(objects: Iterable[Json]) -> View:
+    """A view of built-in objects, for a controller."""
+    view = View()
+    for value in objects:
+        view.put(RESOURCES[value["kind"]], key_of(value), value)
+    return view
+
+
+def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
+    """The body of the write with which a step of a controller ends. The server answers the reads before it."""
+    request = next(step)
+    while request.method == "GET":
+        request = step.send(api.handle(request))
+    body: Json = json.loads(request.body)
+    return body
+
+
+def _as_written(value: Json) -> Json:
+    """An object without what a server has added, so that another one accepts it."""
+    metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace", "labels", "annotations")}
+    return {name: each for name, each in value.items() if name != "status"} | {"metadata": metadata}
+
+
+def _named(value: Json) -> Json:
+    """An object with a name that is not random, so that messages about it are always the same."""
+    metadata = value["metadata"]
+    return value if "name" in metadata else value | {"metadata": metadata | {"name": f"{metadata['generateName'][:58]}xxxxx"}}
+
+
+def _stable(value: Json) -> Json:
+    """An object without what depends on the requests before it."""
+    metadata = {name: each for name, each in value["metadata"].items() if name != "managedFields"}
+    uid = "/".join([value["kind"], metadata.get("namespace", ""), metadata["name"]])
+    return value | {"metadata": metadata | {"uid": uid, "resourceVersion": "1"}}

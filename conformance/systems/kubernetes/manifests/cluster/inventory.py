@@ -1,0 +1,163 @@
+"""The objects of a problem, sorted by what the search does with them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, ROLLING, Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, ref_of
+from kubeproof.impl.controllers.kinds import BY_NAME
+from kubeproof.impl.controllers.pods import has_ended
+from kubeproof.impl.controllers.rollout import HASH
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
+
+JOB_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
+PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler")
+"""What no longer counts if the new version lacks it. Other objects stay, as the old pods may need them."""
+
+
+class Inventory:
+    """All that the groups of a problem share. Raises InvalidInput for objects that the API server rejects."""
+
+    def __init__(self, problem: Problem) -> None:
+        self.problem = problem
+        new = {ref_of(each): each for each in problem.objects if is_built_in(each)}
+        old = new if problem.old is None else {ref_of(each): each for each in problem.old if is_built_in(each)}
+        self.is_dump = any(_controller(each) for ref, each in old.items() if ref.kind == "Pod")
+        # A new version replaces a whole release, but only a part of a cluster.
+        removed = set() if self.is_dump else old.keys() - new.keys()
+        self.objects = [each for ref, each in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
+        self.api = Api(self.objects)
+        self.nodes = [_node(each) for each in self.of_kind("Node")]
+        if not self.nodes:
+            raise InvalidInput("manifests", None, "expected at least one Node")
+        self.services = [each for each in self.of_kind("Service") if _selects_pods(each)]
+        self.old_selectors = {ref: each["spec"].get("selector") for ref, each in old.items() if ref.kind == "Service"}
+        self.budgets = [self.api.defaulted(each) for each in self.of_kind("PodDisruptionBudget")]
+        self.workloads = [*self._workloads(old, new, removed)]
+        self.storage = Storage(self.api, self.objects, self.workloads)
+
+    def of_kind(self, kind: str) -> list[Json]:
+        """The objects of a built-in kind."""
+        return [each for each in self.objects if each["kind"] == kind]
+
+    @cached_property
+    def samples(self) -> dict[Workload, list[PodInfo]]:
+        """A pod of each given version of each workload, after admission. It lacks the labels that controllers add."""
+        return {workload: [self._sample(workload, each) for each in workload.versions] for workload in self.workloads}
+
+    def _sample(self, workload: Workload, value: Json) -> PodInfo:
+        template, namespace = template_of(value), workload.ref.namespace
+        pod = {"metadata": template["metadata"] | {"name": "sample"}, "spec": template["spec"]}
+        if workload.ref.kind == "StatefulSet":  # whose containers mount volumes that the template lacks
+            own = [{"name": each["metadata"]["name"], "emptyDir": {}} for each in value["spec"].get("volumeClaimTemplates") or ()]
+            others = [each for each in pod["spec"].get("volumes") or () if each["name"] not in [one["name"] for one in own]]
+            pod["spec"] = pod["spec"] | {"volumes": own + others}
+        admitted = "" if workload.ref.kind == "Pod" and workload.pods else self.api.admitted(namespace, pod)
+        if isinstance(admitted, str):
+            admitted = {"kind": "Pod", "metadata": pod["metadata"] | {"namespace": namespace}, "spec": pod["spec"], "status": {}}
+        return PodInfo(admitted)
+
+    def _workloads(self, old: dict[Ref, Json], new: dict[Ref, Json], removed: set[Ref]) -> Iterator[Workload]:
+        given = old | new
+        owners = {ref for ref, each in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(each)}
+        pods: dict[Ref, list[Json]] = {}
+        for ref, pod in old.items():
+            if ref.kind == "Pod" and not has_ended(pod) and (owner := _owner(pod, given)) in owners:
+                pods.setdefault(owner, []).append(pod)
+        limits = {_target(each): (each["spec"].get("minReplicas", 1), each["spec"]["maxReplicas"]) for each in self._autoscalers}
+        for ref, value in given.items():
+            if ref in owners:
+                installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
+                updated = None if ref in removed else installed
+                if new is not old and ref in new and (ref.kind in ROLLING or installed is None):
+                    updated = self._updated(installed, new[ref], limits.get(ref))
+                yield Workload(ref, installed, updated, new is old, tuple(pods.get(ref, ())), limits.get(ref))
+            elif ref.kind == "Pod" and not has_ended(value) and _owner(value, given) not in owners:
+                has_started = bool(_controller(value)) or value.get("status", {}).get("phase") == "Running"
+                pod = value if has_started else self.api.defaulted(value)
+                yield Workload(ref, pod, pod, pods=(value,) if has_started else (), is_load=bool(_controller(value)))
+
+    @property
+    def _autoscalers(self) -> list[Json]:
+        return self.of_kind("HorizontalPodAutoscaler")
+
+    def _defaulted(self, value: Json, limits: tuple[int, int] | None) -> Json:
+        if limits and "replicas" not in value["spec"]:
+            value = value | {"spec": value["spec"] | {"replicas": limits[0]}}
+        stored = self.api.defaulted(_without_generated_selector(value))
+        return stored | {"status": value.get("status") or {}}
+
+    def _updated(self, installed: Json | None, value: Json, limits: tuple[int, int] | None) -> Json:
+        updated = self._defaulted(value, limits)
+        if installed is None:
+            return updated
+        if limits:  # The autoscaler, not the manifest, says how many replicas there are.
+            replicas = min(max(installed["spec"]["replicas"], limits[0]), limits[1])
+            updated = updated | {"spec": updated["spec"] | {"replicas": replicas}}
+        if updated["spec"] == installed["spec"]:
+            return installed
+        self.api.require_update(installed, updated)
+        return updated
+
+
+def is_built_in(value: Json) -> bool:
+    """Whether an object is of a kind of Kubernetes itself. A Service of Knative is not."""
+    version = value.get("apiVersion")
+    return (version, value["kind"]) in BY_NAME if version else value["kind"] in RESOURCES
+
+
+def _node(given: Json) -> Json:
+    """A node with what its kubelet would add."""
+    metadata, status = given["metadata"], given.get("status") or {}
+    labels = {HOSTNAME: metadata["name"]} | (metadata.get("labels") or {})
+    status = status | {"allocatable": status.get("allocatable") or status.get("capacity") or {}}
+    return given | {"metadata": metadata | {"labels": labels}, "spec": given.get("spec") or {}, "status": status}
+
+
+def _selects_pods(service: Json) -> bool:
+    return bool(service["spec"].get("selector")) and service["spec"].get("type") != "ExternalName"
+
+
+def _controller(value: Json) -> Ref | None:
+    owners = [each for each in value["metadata"].get("ownerReferences") or () if each.get("controller")]
+    return Ref(owners[0]["kind"], value["metadata"]["namespace"], owners[0]["name"]) if owners else None
+
+
+def _is_modelled(value: Json) -> bool:
+    """Whether its controller is run: not for the ReplicaSet of another object, nor for a Job that has begun."""
+    if value["kind"] == "Job":
+        return not (value.get("status") or {}).get("startTime")
+    return value["kind"] != "ReplicaSet" or _controller(value) is None
+
+
+def _owner(pod: Json, given: dict[Ref, Json]) -> Ref | None:
+    """The workload of a pod. The name of a ReplicaSet shows its Deployment, also if a dump lacks ReplicaSets."""
+    owner = _controller(pod)
+    if owner is None or owner.kind != "ReplicaSet":
+        return owner
+    if owner in given:
+        return _controller(given[owner]) or owner
+    suffix = f"-{(pod['metadata'].get('labels') or {}).get(HASH)}"
+    return Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix)) if owner.name.endswith(suffix) else owner
+
+
+def _target(autoscaler: Json) -> Ref:
+    target = autoscaler["spec"]["scaleTargetRef"]
+    return Ref(target["kind"], autoscaler["metadata"]["namespace"], target["name"])
+
+
+def _without_generated_selector(value: Json) -> Json:
+    """A Job without the selector that a server has made of its uid, which another server would reject."""
+    if value["kind"] != "Job" or value["spec"].get("manualSelector"):
+        return value
+    template = value["spec"]["template"]
+    metadata = template.get("metadata") or {}
+    labels = {name: text for name, text in (metadata.get("labels") or {}).items() if name not in JOB_LABELS}
+    spec = {name: each for name, each in value["spec"].items() if name != "selector"}
+    return value | {"spec": spec | {"template": template | {"metadata": metadata | {"labels": labels}}}}

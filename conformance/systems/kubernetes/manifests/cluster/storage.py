@@ -1,0 +1,188 @@
+"""Claims and volumes. The scheduler decides where a pod may use them; provisioners and attaching are stand-ins.
+
+A volume that is provisioned stays in its zone, or on its node. One that is ReadWriteOnce is attached to one node at a time.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from typing import Literal, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
+from kubeproof.impl.client.controller import Work
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS
+from kubeproof.impl.client.view import Key, View, key_of
+from kubeproof.impl.controllers.volume_claims import create_claims
+from kubeproof.impl.controllers.volumes import best_match
+from kubeproof.impl.scheduler.plugins.claims import BIND_COMPLETED, LATE, SELECTED_NODE
+from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
+
+Reach = Literal["node", "zone", "anywhere"]
+ASSUMED = "kubeproof-assumed"
+LOCAL = ("local", "hostpath", "lvm", "zfs")
+NETWORKED = ("ceph", "rbd", "longhorn", "portworx")
+SHARED = ("nfs", "efs", "file", "smb")
+"""Parts of the names of provisioners whose volumes stay on a node, can be attached anywhere, or need no attaching."""
+UNATTACHED = ("nfs", "hostPath", "local", "cephfs", "azureFile", "glusterfs")
+
+
+class Claim(NamedTuple):
+    """A claim as the scheduler sees it before a pod has used it."""
+
+    object: Json
+    reach: Reach
+    """Where a volume that is provisioned for it can be used."""
+    is_attached: bool
+    """Whether only one node can use it at a time."""
+    is_immediate: bool = False
+    """Whether its volume is provisioned in any zone, without regard to the pod."""
+    rejection: str = ""
+    """Why a quota does not let the StatefulSet create it."""
+
+
+class Storage:
+    """All claims: those that are given, those of StatefulSets, and those that pods name in vain."""
+
+    def __init__(self, api: Api, objects: Sequence[Json], workloads: Iterable[Workload]) -> None:
+        self._api = api
+        self.assumptions: dict[str, None] = {}
+        self.classes = {each["metadata"]["name"]: api.defaulted(each) for each in objects if each["kind"] == "StorageClass"}
+        self.classes[ASSUMED] = {"metadata": {"name": ASSUMED}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
+        self.volumes = {each["metadata"]["name"]: _volume(api, each) for each in objects if each["kind"] == "PersistentVolume"}
+        self.claims: list[Claim] = []
+        self.numbers: dict[Key, int] = {}
+        for each in objects:
+            if each["kind"] == "PersistentVolumeClaim":
+                self._add(api.defaulted(each))
+        versions = [(workload, value) for workload in workloads for value in workload.versions]
+        for workload, value in versions:
+            self._add_of_pods(value, workload.replicas(()))
+        for workload, value in versions:  # after all others, so that claims which may never exist use no quota
+            self._add_of_pods(value, max(workload.limits[1] if workload.limits else 0, len(workload.pods)))
+        for _, value in versions:
+            self._add_missing(value)
+
+    def free_volumes(self, claim: Claim) -> list[Json]:
+        """The given volumes that a claim without a volume might get."""
+        name = storage_class(claim.object)
+        if claim.object["spec"].get("volumeName"):
+            return []
+        return [each for each in self.volumes.values() if storage_class(each) == name and each["status"]["phase"] == "Available"]
+
+    def number(self, namespace: str, name: str) -> int:
+        """The number of a claim. One that is not known is assumed to exist."""
+        if Key(namespace, name) not in self.numbers:
+            self.assumptions[f"The claim {name} is not in the input: it exists, and every node can use it."] = None
+            spec = {"accessModes": ["ReadWriteMany"], "storageClassName": ASSUMED}
+            value = {"kind": "PersistentVolumeClaim", "metadata": {"namespace": namespace, "name": name}, "spec": spec}
+            self._register(Claim(value, "anywhere", is_attached=False))
+        return self.numbers[Key(namespace, name)]
+
+    def _add_of_pods(self, value: Json, replicas: int) -> None:
+        namespace, start = value["metadata"]["namespace"], (value["spec"].get("ordinals") or {}).get("start", 0)
+        for ordinal in range(start, start + replicas) if value["spec"].get("volumeClaimTemplates") else ():
+            step, response = create_claims(View(), value, ordinal), None
+            while request := _next(step, response):
+                body, response = json.loads(request.body), Response(201, {})
+                if Key(namespace, body["metadata"]["name"]) not in self.numbers:
+                    present = [each.object for each in self.claims if not each.rejection and "status" in each.object]
+                    rejection = self._api.quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
+                    claim = body | {"kind": "PersistentVolumeClaim", "metadata": body["metadata"] | {"namespace": namespace}}
+                    self._add(self._api.defaulted(claim), rejection)
+
+    def _add_missing(self, value: Json) -> None:
+        own = {each["metadata"]["name"] for each in value["spec"].get("volumeClaimTemplates") or ()}
+        for volume in template_of(value)["spec"].get("volumes") or ():
+            if "persistentVolumeClaim" in volume and volume["name"] not in own:
+                self.number(value["metadata"]["namespace"], volume["persistentVolumeClaim"]["claimName"])
+
+    def _add(self, value: Json, rejection: str = "") -> None:
+        annotations = value["metadata"].get("annotations") or {}
+        annotations = {name: text for name, text in annotations.items() if name not in (BIND_COMPLETED, SELECTED_NODE)}
+        value = value | {"metadata": value["metadata"] | {"annotations": annotations}}
+        is_shared = bool({"ReadWriteMany", "ReadOnlyMany"} & {*value["spec"]["accessModes"]})
+        class_ = self.classes.get(storage_class(value))
+        is_late = class_ is not None and class_.get("volumeBindingMode") == LATE
+        volume = self.volumes.get(value["spec"].get("volumeName", ""))
+        if volume is None and not value["spec"].get("volumeName"):
+            volume = best_match(value, self.volumes.values(), waits_for_pod=is_late)
+        if volume is not None:
+            name = volume["metadata"]["name"]
+            self.volumes[name] = taken(volume, value)
+            is_attached = not is_shared and not any(source in volume["spec"] for source in UNATTACHED)
+            self._register(Claim(bound(value, name), "anywhere", is_attached, rejection=rejection))
+        else:
+            self._register(self._unbound(value, is_shared=is_shared)._replace(rejection=rejection))
+
+    def _unbound(self, value: Json, *, is_shared: bool) -> Claim:
+        """A claim that has no volume in the input. Whether it can get one is known only if the input has volumes of its class."""
+        name, was_bound = storage_class(value), bool(value["spec"].get("volumeName"))
+        class_ = self.classes.get(name, self.classes[ASSUMED])
+        provisioner = class_["provisioner"]
+        is_static = provisioner in NO_PROVISIONER or name not in self.classes
+        if is_static and not was_bound and any(storage_class(each) == name for each in self.volumes.values()):
+            return Claim(value, "anywhere", is_attached=not is_shared)
+        reach: Reach = "zone"
+        if provisioner in NO_PROVISIONER or any(part in provisioner for part in LOCAL):
+            reach = "node"
+        elif is_shared or any(part in provisioner for part in (*NETWORKED, *SHARED)):
+            reach = "anywhere"
+        is_attached = not is_shared and not any(part in provisioner for part in SHARED)
+        where = {"node": "stays on its node", "zone": "stays in its zone", "anywhere": "can be used in every zone"}[reach]
+        which = f"of the class {name}" if name else "without a class"
+        attached = ", and is attached to one node at a time" if is_attached else ""
+        self.assumptions[f"A claim {which} gets a volume that {where}{attached}."] = None
+        is_immediate = reach == "zone" and class_.get("volumeBindingMode") != LATE and not was_bound
+        # The scheduler is to place the pod first wherever the order does not matter.
+        stand_in = f"{ASSUMED}-{name}"
+        self.classes[stand_in] = class_ | {"metadata": {"name": stand_in}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
+        has_volumes = not is_static and not was_bound and class_.get("volumeBindingMode") == LATE
+        spec = {field: each for field, each in value["spec"].items() if field != "volumeName"}
+        return Claim(
+            value | {"spec": spec | ({} if has_volumes else {"storageClassName": stand_in})}, reach, is_attached, is_immediate
+        )
+
+    def _register(self, claim: Claim) -> None:
+        self.numbers[key_of(claim.object)] = len(self.claims)
+        self.claims.append(claim)
+
+
+def bound(claim: Json, volume: str) -> Json:
+    """A claim that is bound to a volume."""
+    annotations = (claim["metadata"].get("annotations") or {}) | {BIND_COMPLETED: "yes"}
+    return claim | {"metadata": claim["metadata"] | {"annotations": annotations}, "spec": claim["spec"] | {"volumeName": volume}}
+
+
+def taken(volume: Json, claim: Json) -> Json:
+    """A volume that belongs to a claim."""
+    reference = key_of(claim)._asdict()
+    return volume | {"spec": volume["spec"] | {"claimRef": reference}, "status": {"phase": "Bound"}}
+
+
+def provisioned(name: str, label: str, value: str) -> Json:
+    """A volume that only the nodes with a label can use."""
+    terms = [{"matchExpressions": [{"key": label, "operator": "In", "values": [value]}]}]
+    return {"metadata": {"name": name}, "spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}}
+
+
+def _volume(api: Api, given: Json) -> Json:
+    """A volume that names its claim without a uid, as those of claims are not kept."""
+    volume = api.defaulted(given)
+    reference = volume["spec"].get("claimRef")
+    if not reference:
+        return volume | {"status": {"phase": "Available"}}
+    if given.get("status", {}).get("phase") in ("Released", "Failed"):
+        return volume | {"status": {"phase": "Released"}}
+    return taken(volume, {"metadata": reference})
+
+
+def _next(step: Work, response: Response | None) -> Request | None:
+    try:
+        return next(step) if response is None else step.send(response)
+    except StopIteration:
+        return None

@@ -1,0 +1,88 @@
+"""Workloads: the objects that have pods, in each of their versions, with the pods that they have in a dump."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+
+from kubeproof.conformance.systems.kubernetes.manifests.events import EARLIER, FAULTS, INSTALLED, Stage, Version
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
+
+ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
+KINDS = (*ROLLING, "ReplicaSet", "Job", "Pod")
+RESTARTED = "kubectl.kubernetes.io/restartedAt"
+NEVER_READY = "kubeproof.io/never-ready"
+
+
+@dataclass(frozen=True, eq=False)
+class Workload:
+    """A Deployment, StatefulSet, DaemonSet, ReplicaSet or Job, or a pod that none of them owns."""
+
+    ref: Ref
+    installed: Json | None
+    updated: Json | None
+    """What the first rollout applies: the same object, unless two versions were given. None if the new version lacks it."""
+    is_restarted: bool = True
+    """Whether the first rollout changes the template by itself. It does not if two versions were given."""
+    pods: tuple[Json, ...] = ()
+    """Those of a dump."""
+    limits: tuple[int, int] | None = None
+    """Those of its autoscaler."""
+    is_load: bool = False
+    """Whether it is the pod of a controller that is not modelled. Nothing is required of it."""
+
+    def in_version(self, version: Version) -> Json | None:
+        """The object that a version has."""
+        value = self.installed if version in (INSTALLED, EARLIER) else self.updated
+        is_as_given = version == INSTALLED or (version == Version(1) and not self.is_restarted)
+        if value is None or is_as_given or self.ref.kind not in ROLLING:
+            return value
+        template = value["spec"]["template"]
+        added = {RESTARTED: str(version.number)} | ({NEVER_READY: "true"} if version.is_bad else {})
+        metadata = template["metadata"] | {"annotations": (template["metadata"].get("annotations") or {}) | added}
+        return value | {"spec": value["spec"] | {"template": template | {"metadata": metadata}}}
+
+    @property
+    def versions(self) -> list[Json]:
+        """The objects that were given."""
+        given = [self.installed] if self.installed is self.updated else [self.installed, self.updated]
+        return [each for each in given if each is not None]
+
+    def changes_in(self, stages: Sequence[Stage]) -> int:
+        """How many of the versions that the stages apply differ from the one before."""
+        versions = [INSTALLED, *[version for stage in stages for version in stage.versions]]
+        return sum(self.in_version(old) != self.in_version(new) for old, new in pairwise(versions))
+
+    def replicas(self, stages: Sequence[Stage]) -> int:
+        """The most pods that it wants to have; for a DaemonSet, on each node."""
+        wanted = [each["spec"].get("replicas", each["spec"].get("parallelism", 1)) for each in self.versions]
+        if self.limits and any("scale" in stage.events for stage in stages):
+            wanted.append(self.limits[1])
+        return int(max(wanted))
+
+    def peak(self, stages: Sequence[Stage]) -> int:
+        """The most pods that take room on usable nodes at once, terminating ones included; for a DaemonSet, on each node."""
+        if self.ref.kind in ("StatefulSet", "Pod") or (self.ref.kind == "DaemonSet" and not self._surges):
+            return self.replicas(stages) if self.ref.kind == "DaemonSet" else max(self.replicas(stages), len(self.pods))
+        generations = 1
+        for number, stage in enumerate(stages):
+            changes = self.changes_in(stages[: number + 1]) - self.changes_in(stages[:number])
+            is_disturbed = changes and any(each in FAULTS or each == "scale" for each in stage.events)
+            generations = max(generations, 1 + changes + bool(is_disturbed) + ("failover" in stage.events))
+        wanted = generations * self.replicas(stages)
+        return wanted if self.ref.kind == "DaemonSet" else wanted + max(0, len(self.pods) - self.replicas(stages))
+
+    @property
+    def _surges(self) -> bool:
+        limits = [each["spec"]["updateStrategy"].get("rollingUpdate") or {} for each in self.versions]
+        return any(each.get("maxSurge") not in (None, 0, "0%") for each in limits)
+
+
+def template_of(value: Json) -> Json:
+    """The pod template of a workload. A pod is its own."""
+    if value["kind"] != "Pod":
+        template: Json = value["spec"]["template"]
+        return template
+    metadata = {name: value["metadata"][name] for name in ("labels", "annotations") if value["metadata"].get(name)}
+    return {"metadata": metadata, "spec": value["spec"]}

@@ -1,0 +1,81 @@
+"""Events: what happens to a cluster after the installation. `A+B` happen at once, `A,B` in turn."""
+
+from __future__ import annotations
+
+from difflib import get_close_matches
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+
+EVENTS = {
+    "install": "The workloads are created in an empty cluster; the pods of a dump go on from where they are.",
+    "rollout": "Every workload gets a new template, as by `kubectl rollout restart`; with --from, the new version is applied.",
+    "bad_rollout": "Every workload gets a new template whose pods never become ready.",
+    "undo": "Every workload gets back the template that it had before the last rollout.",
+    "drain": "Any one node is cordoned, and its pods are evicted, except those of DaemonSets. It stays cordoned.",
+    "upgrade": "Nodes are drained and uncordoned one by one, in any order. Nobody waits for replacements to become ready.",
+    "node_loss": "Any one node fails for good.",
+    "zone_loss": "All nodes of any one zone fail for good.",
+    "scale": "Every autoscaler scales its workload to maxReplicas, and at any later time to any lower number that it allows.",
+    "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor's view is stale.",
+}
+DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
+FAULTS = ("drain", "upgrade", "node_loss", "zone_loss")
+"""The events that take nodes away."""
+
+
+class Version(NamedTuple):
+    """A version of all workloads. Rollouts are numbered from 1."""
+
+    number: int
+    is_bad: bool = False
+
+
+INSTALLED = Version(0)
+EARLIER = Version(-1)
+"""That of the pods in a dump that a rollout has not yet replaced."""
+
+
+class Stage(NamedTuple):
+    """Events that happen at once. A stage begins when the one before it has come to rest."""
+
+    name: str
+    events: tuple[str, ...] = ()
+    versions: tuple[Version, ...] = ()
+    """Those that are applied, in this order."""
+
+
+INSTALL = Stage("install")
+
+
+def parse_event(text: str) -> tuple[Stage, ...]:
+    """The stages of an event, of which the first is the installation. Raises InvalidInput."""
+    stages, history, count = [INSTALL], [INSTALLED], 0
+    parts = [[name.strip() for name in part.split("+")] for part in text.split(",")]
+    for names in parts[1:] if parts[0] == ["install"] else parts:
+        versions = []
+        for name in names:
+            _require_known(name)
+            if name in ("rollout", "bad_rollout"):
+                count += 1
+                history.append(Version(count, is_bad=name == "bad_rollout"))
+                versions.append(history[-1])
+            elif name == "undo":
+                if len(history) < 2:
+                    raise InvalidInput("--event", None, "expected a rollout before undo, as in bad_rollout,undo")
+                history.append(history[-2])
+                versions.append(history[-1])
+        if {*names} == {"failover"}:  # A leader at rest writes nothing, so its loss alone could show nothing.
+            count += 1
+            history.append(Version(count))
+            versions.append(history[-1])
+        stages.append(Stage("+".join(names), tuple(names), tuple(versions)))
+    return tuple(stages)
+
+
+def _require_known(name: str) -> None:
+    if name == "install":
+        raise InvalidInput("--event", None, "expected install alone or first, as in install,drain")
+    if name not in EVENTS:
+        hint = "".join(f"; did you mean {each}?" for each in get_close_matches(name, EVENTS, 1))
+        raise InvalidInput("--event", None, f"expected one of {', '.join(EVENTS)}, got {shortened(name)!r}{hint}")

@@ -1,0 +1,210 @@
+"""Explores a problem: each group under each event is a task, and their examinations add up to one outcome for each event."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from itertools import count
+from typing import NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem, Ref
+from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.manifests.search.examination import GLANCE, Examination, examine
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
+from kubeproof.conformance.systems.kubernetes.sentences import listed
+from kubeproof.conformance.workers.executor import Executor, InProcess
+
+THOROUGH = 5_000_000
+"""The effort of a search without a time limit: about a minute."""
+GROWTH = 8
+NAMES_MAX = 3
+
+
+class Task(NamedTuple):
+    """Workloads, by their numbers in the inventory, that are to be examined together."""
+
+    event: str
+    workloads: tuple[int, ...]
+
+
+class Examiner:
+    """Does tasks. A forked process inherits what was derived from the problem; on another machine it is derived again."""
+
+    def __init__(self, problem: Problem, limits: Limits, reductions: Reductions) -> None:
+        self._arguments = problem, limits, reductions
+
+    def __reduce__(self) -> tuple[type[Examiner], tuple[Problem, Limits, Reductions]]:
+        return Examiner, self._arguments
+
+    @cached_property
+    def cluster(self) -> Cluster:
+        """What all tasks share."""
+        return Cluster(self._arguments[0])
+
+    def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
+        (task, units), (_, limits, reductions) = order, self._arguments
+        workloads = [self.cluster.inventory.workloads[each] for each in task.workloads]
+        return task, examine(Scope(self.cluster, workloads, parse_event(task.event)), task.event, units, limits, reductions)
+
+
+def explore(
+    problem: Problem,
+    events: Sequence[str] = DEFAULT_EVENTS,
+    limits: Limits | None = None,
+    *,
+    executor: Executor | None = None,
+    progress: Callable[[int, int], None] | None = None,
+    only: Collection[Ref] = (),
+    reductions: Reductions = ALL,
+    effort: int | None = None,
+) -> Exploration:
+    """Find out what each event can do. A limit that is reached gives the verdict `unknown`. Raises InvalidInput.
+
+    `progress` is told how many tasks are done, and how many there are. With `only`, just the groups of these workloads are
+    explored. `effort` bounds each search; by default searches go on until the time limit, or for about a minute without one.
+    """
+    limits = limits or Limits()
+    stages = {event: parse_event(event) for event in events}
+    examiner = Examiner(problem, limits, reductions)
+    cluster = examiner.cluster
+    impossible = {event: reason for event, each in stages.items() if (reason := why_impossible(cluster.inventory, each))}
+    plan = _Plan(cluster, [event for event in stages if event not in impossible], only, is_grouped=reductions.groups)
+    done = 0
+    for units in _efforts(limits, effort):
+        tried: set[Task] = set()
+        while tasks := [each for each in plan.open_tasks() if each not in tried]:
+            tried.update(tasks)
+            total = done + len(tasks)
+            runner = executor if executor and len(tasks) > 1 else InProcess()
+            for task, examination in runner.over(examiner, [(each, units) for each in tasks], lambda: None):
+                plan.note(task, examination)
+                done += 1
+                if progress:
+                    progress(done, total)
+        if not plan.open_tasks():
+            break
+    outcomes = [Outcome(each, {}, reasons=(impossible[each],)) if each in impossible else plan.outcome(each) for each in events]
+    possible = [each for event, each in stages.items() if event not in impossible]
+    return Exploration(tuple(outcomes), assumptions(cluster, possible), not_modelled(cluster.inventory), plan.groups())
+
+
+def _efforts(limits: Limits, effort: int | None) -> Iterator[int]:
+    """The effort of each round. A hard task thus cannot use up the time before the easy ones had theirs."""
+    if effort is not None:
+        yield from sorted({min(effort, GLANCE), effort})
+        return
+    yield GLANCE
+    for power in count() if limits.has_time_limit else [0]:
+        yield THOROUGH * GROWTH**power
+
+
+class _Plan:
+    """The tasks of all events, and what is known of each."""
+
+    def __init__(self, cluster: Cluster, events: Sequence[str], only: Collection[Ref], *, is_grouped: bool) -> None:
+        self._workloads = cluster.inventory.workloads
+        self._known: dict[Task, Examination] = {}
+        numbers = {workload: number for number, workload in enumerate(self._workloads)}
+        self._apart: dict[str, list[Task]] = {}
+        self._together: dict[str, Task] = {}
+        # Pods of other controllers stay load unless they can be preempted, or an invariant can see them.
+        priorities, sees_all = cluster.demand.priorities, bool(cluster.inventory.problem.invariants)
+        highest = max([each for workload, some in priorities.items() if not workload.is_load for each in some], default=0)
+        involved = [each for each in self._workloads if sees_all or not each.is_load or min(priorities[each]) < highest]
+        for event in events:
+            groups = cluster.relations.groups(parse_event(event))
+            everything = {*involved, *[each for group in groups for each in group]}
+            self._together[event] = Task(event, tuple(sorted([numbers[each] for each in everything])))
+            chosen = [group for group in groups if not only or any(each.ref in only for each in group)]
+            apart = [Task(event, tuple([numbers[each] for each in group])) for group in chosen]
+            self._apart[event] = apart if is_grouped and not sees_all else [self._together[event]]
+
+    def groups(self) -> tuple[tuple[Ref, ...], ...]:
+        """The workloads that were explored together, in any event."""
+        return tuple(
+            dict.fromkeys([tuple([self._workloads[each].ref for each in task.workloads]) for task in sorted(self._known)])
+        )
+
+    def note(self, task: Task, examination: Examination) -> None:
+        """Take the result of a task. One that a limit has cut short does not replace an earlier one."""
+        earlier = self._known.get(task)
+        if earlier and examination.limit and len(examination.counterexamples) <= len(earlier.counterexamples):
+            examination = replace(earlier, limit=examination.limit, seconds=examination.seconds)
+        self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
+
+    def open_tasks(self) -> list[Task]:
+        """The tasks that have not been done, or for which more effort might decide a property."""
+        tasks = []
+        for event, apart in self._apart.items():
+            together = self._together[event]
+            if together in self._known and not self._known[together].unfinished:
+                continue
+            tasks += apart
+            if any(self._known[each].crowded for each in apart if each in self._known):
+                tasks.append(together)
+        return [each for each in dict.fromkeys(tasks) if self._is_open(each)]
+
+    def _is_open(self, task: Task) -> bool:
+        known = self._known.get(task)
+        if known is None:
+            return True
+        return not known.limit and bool(known.unfinished)
+
+    def outcome(self, event: str) -> Outcome:
+        """What is known of an event."""
+        apart = {task: self._known[task] for task in self._apart[event]}
+        whole = self._together[event]
+        together = None if whole in apart else self._known.get(whole)
+        everything = [*apart.values(), *[together] * bool(together)]
+        if together and not together.unfinished:
+            apart, together = {whole: together}, None
+        counterexamples, unknown, reasons = self._judged(apart, together)
+        violated = {each.violation.property for each in counterexamples}
+        checked = violated.union(*[each.checked for each in apart.values()])
+        order = dict.fromkeys([*PROPERTIES, *sorted(checked)])
+        verdicts = {
+            name: Verdict.VIOLATED if name in violated else Verdict.UNKNOWN if name in unknown else Verdict.HOLDS
+            for name in order
+            if name in checked
+        }
+        outages = dict.fromkeys([ref for each in apart.values() for ref in each.outages])
+        notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
+        counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
+        states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
+        return Outcome(
+            event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons) if unknown - violated else (), states, seconds
+        )
+
+    def _judged(
+        self, apart: dict[Task, Examination], together: Examination | None
+    ) -> tuple[list[Counterexample], set[str], list[str]]:
+        """The counterexamples, the properties that are not decided for some group, and why."""
+        found = {(each.violation.property, each.violation.subject): each for each in together.counterexamples} if together else {}
+        unknown: set[str] = set()
+        reasons: dict[str, list[Task]] = {}
+        for task, examination in apart.items():
+            for each in examination.counterexamples if not examination.is_entangled else ():
+                found.setdefault((each.violation.property, each.violation.subject), each)
+            unknown |= examination.unfinished | examination.crowded
+            if examination.is_entangled:
+                unknown = unknown.union(*[each.checked for each in apart.values()])
+            if examination.unfinished:
+                cause = examination.limit or "a longer --time-limit lets it go on"
+                reasons.setdefault(
+                    f"the search of {{}} did not finish, and random walks found nothing more ({cause})", []
+                ).append(task)
+            elif examination.crowded:
+                text = "other workloads may leave too little room for {}, and the search of all workloads together did not finish"
+                reasons.setdefault(text, []).append(task)
+        return [*found.values()], unknown, [text.replace("{}", self._named(tasks)) for text, tasks in reasons.items()]
+
+    def _named(self, tasks: Sequence[Task]) -> str:
+        names = [str(self._workloads[each].ref) for task in tasks for each in task.workloads if not self._workloads[each].is_load]
+        return listed(names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"])

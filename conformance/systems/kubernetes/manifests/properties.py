@@ -1,0 +1,216 @@
+"""The properties of workloads: those of every state of an event, and those of its states at rest."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    AWAITED,
+    DEAD,
+    NOMINATED,
+    PHASE,
+    READY,
+    STARTING,
+    TERMINATING,
+    UP,
+    Memo,
+    Promise,
+    State,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import agenda_of
+from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
+from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import source_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+from kubeproof.conformance.systems.kubernetes.sentences import counted
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
+
+PROPERTIES = {
+    "available": "Each Service that had a ready pod at first always has one, on a living node and not being deleted.",
+    "budget_kept": "Each PodDisruptionBudget that was met at first always has the healthy pods that it requires.",
+    "rollout_ends": "At rest, all replicas are new and available, except with OnDelete, below a partition, or while paused.",
+    "drain_ends": "At rest, no drain waits.",
+    "pods_placed": "At rest, no pod waits for a node or a volume, is rejected at its creation, or stays on a dead node.",
+    "spread_kept": "At rest, each constraint with DoNotSchedule is within its maxSkew, over living nodes that are not cordoned.",
+    "comes_to_rest": "From every state, one at rest can be reached.",
+}
+SINGLE_REPLICA = "single_replica"
+"""Stands for `available` where that was never promised. It becomes a note."""
+BITS = 20
+"""The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
+
+
+def applicable(scope: Scope) -> list[str]:
+    """The properties that an event may be able to break in a group."""
+    group, stages = scope.group, scope.stages
+    pods = [pod for each in group.workloads if not each.is_load for pod in scope.inventory.samples[each]]
+    is_rolling = any(each.ref.kind in ROLLING for each in group.workloads)
+    applies = {
+        "available": len(stages) > 1 and bool(group.services),
+        "budget_kept": len(stages) > 1 and bool(group.budgets),
+        "rollout_ends": is_rolling and any(map(_ends_a_rollout, stages)),
+        "drain_ends": any(each in ("drain", "upgrade") for stage in stages for each in stage.events),
+        "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
+    }
+    return [
+        *[name for name in PROPERTIES if applies.get(name, True)],
+        *[each.name for each in scope.inventory.problem.invariants],
+    ]
+
+
+def _ends_a_rollout(stage: Stage) -> bool:
+    return bool(stage.versions) and not stage.versions[-1].is_bad
+
+
+class Judge:
+    """Finds the violations in the states of a world."""
+
+    def __init__(self, world: World, reconciling: Reconciling) -> None:
+        self._world, self._reconciling, self._group = world, reconciling, world.group
+        self._ready, self._broken = Memo(self._ready_on), Memo(self._broken_promises)
+        self._invariants = world.inventory.problem.invariants
+
+    def begin(self, state: State, stage: Stage) -> State:
+        """The state in which a stage begins, after the one before it has come to rest."""
+        world, group = self._world, self._group
+        pods = [(world.templates.of(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.phase(state, place) < DEAD)
+                for pod, place in world.hosts.pods(state) if pod & PHASE < TERMINATING]  # fmt: skip
+        healthy = Counter([number for template, is_ready in pods if is_ready for number in template.budgets])
+        statuses = enumerate(world.budgets.statuses(state))
+        budgets = {number: each.desired for number, each in statuses if healthy[number] >= max(1, each.desired)}
+        covered = Counter([number for template, _ in pods for number in template.budgets])
+        promised, single = [], []
+        for number in range(len(group.services)):
+            # What a Service selects in the new version must not take away what it has in the deployed one.
+            own = [each for each in pods if number in (each[0].former_services if stage.versions else each[0].services)]
+            own = own or [each for each in pods if number in each[0].services]
+            if any(is_ready for _, is_ready in own):
+                is_protected = any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
+                (promised if len(own) > 1 or is_protected or world.inventory.problem.single_replicas else single).append(number)
+        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()))
+        return state._replace(agenda=agenda_of(world, stage), promise=promise)
+
+    def always(self, state: State) -> Sequence[Violation]:
+        """The violations in any state of an event."""
+        broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
+        return [*broken, *self._of_invariants(state, ("always",))] if self._invariants else broken
+
+    def at_rest(self, state: State, stage: Stage) -> Iterator[Violation]:
+        """The violations in a state in which nothing happens any more."""
+        pods = self._world.hosts.pods(state)
+        self._world.effort.spend(len(pods))
+        for number, own in enumerate(self._reconciling.by_workload(pods)):
+            if self._group.workloads[number].is_load:
+                continue
+            rejections = [self._reconciling.rejection(state, each) for each in self._reconciling.of_workload(state, number, own)]
+            rejection = next(filter(None, rejections), "")
+            ref = self._group.workloads[number].ref
+            problems = {
+                "rollout_ends": self._unfinished(state, number, own, rejection) if _ends_a_rollout(stage) else "",
+                "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
+                "pods_placed": f"a pod of {ref} is rejected: {rejection}" if rejection else self._unplaced(state, ref, own),
+                "spread_kept": self._skewed(state, ref, own, pods),
+            }
+            yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
+        yield from self._of_invariants(state, ("eventually",) if stage.events else ("always", "eventually"))
+
+    def _ready_on(self, number: int) -> int:
+        phase, pods, _ = self._world.hosts.all[number]
+        ready = [self._world.templates.of(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
+        first_budget = len(self._group.services)
+        return sum(1 << BITS * each for one in ready for each in (*one.services, *[first_budget + b for b in one.budgets]))
+
+    def _broken_promises(self, key: tuple[Promise, int]) -> list[Violation]:
+        promise, counts = key
+        group, broken = self._group, []
+
+        def ready(number: int) -> int:
+            return counts >> BITS * number & (1 << BITS) - 1
+
+        for name, numbers in (("available", promise.services), (SINGLE_REPLICA, promise.single_services)):
+            for number in [each for each in numbers if not ready(each)]:
+                ref = ref_of(group.services[number])
+                broken.append(Violation(name, ref, (), f"{ref} has no ready pod"))
+        for number, required in promise.budgets:
+            if (healthy := ready(len(group.services) + number)) < required:
+                ref = ref_of(group.budgets[number])
+                broken.append(
+                    Violation("budget_kept", ref, (), f"{ref} requires {counted(required, 'ready pod')} and has {healthy}")
+                )
+        return broken
+
+    def _of_invariants(self, state: State, when: Sequence[str]) -> Iterator[Violation]:
+        for each in self._invariants:
+            if each.when in when:
+                self._world.effort.spend(30)
+                if not each.holds(lambda resource: objects_of(self._world, self._reconciling, state, resource)):
+                    yield Violation(each.name, None, (), f"the invariant {each.name} is false")
+
+    def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
+        world, ref = self._world, self._group.workloads[number].ref
+        if ref.kind not in ROLLING or not state.workloads[number]:
+            return ""
+        spec = world.controllers.objects[state.workloads[number][0]]["spec"]
+        strategy, source = spec.get("updateStrategy", {}), source_of(spec["template"])
+        if spec.get("paused") or strategy.get("type") == "OnDelete":
+            return ""
+        living = [pod for pod, place in pods if world.hosts.phase(state, place) < DEAD]
+        new = sum(pod & PHASE == AVAILABLE and world.templates.of(pod).source == source for pod in living)
+        replicas = spec.get("replicas", len(living) + bool(rejection))
+        wanted = max(0, replicas - (strategy.get("rollingUpdate") or {}).get("partition", 0))
+        if new < wanted:
+            return f"the rollout of {ref} stops with {new} of {counted(wanted, 'pod')} new and available"
+        return f"the rollout of {ref} stops with {len(living)} pods instead of {replicas}" if len(living) > replicas else ""
+
+    def _unplaced(self, state: State, ref: Ref, pods: Pods) -> str:
+        world = self._world
+        for pod, place in pods:
+            phase, is_dead = pod & PHASE, world.hosts.phase(state, place) >= DEAD
+            if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
+                continue
+            if phase <= NOMINATED:
+                return f"a pod of {ref} stays pending"
+            if is_dead:
+                return f"a pod of {ref} stays on the dead node {world.topology.names[place]}"
+            if phase == STARTING and is_attached_elsewhere(world, state, place, pod):
+                return f"a pod of {ref} cannot start on {world.topology.names[place]}: its volume is attached to another node"
+        return ""
+
+    def _skewed(self, state: State, ref: Ref, own: Pods, pods: Pods) -> str:
+        scheduling = self._world.scheduling
+        running = dict.fromkeys([scheduling.pod_info(pod) for pod, _ in own if STARTING <= pod & PHASE < TERMINATING])
+        for pod in running:
+            constraints = constraints_of(pod, "DoNotSchedule")
+            for constraint in constraints:
+                counts = self._by_domain(state, pod, constraint, {each.key for each in constraints}, pods)
+                if counts and max(counts.values()) - min(counts.values()) > constraint.max_skew:
+                    shown = ", ".join([f"{count} in {domain}" for domain, count in sorted(counts.items())])
+                    return f"{ref} allows a skew of {constraint.max_skew} over {constraint.key}, and its pods are {shown}"
+        return ""
+
+    def _by_domain(self, state: State, pod: PodInfo, constraint: Constraint, keys: set[str], pods: Pods) -> dict[str, int]:
+        world = self._world
+        nodes = {
+            number: world.topology.infos[number, UP]
+            for number in range(len(state.nodes))
+            if world.hosts.phase(state, number) == UP
+        }
+        domains = {
+            number: node.labels[constraint.key]
+            for number, node in nodes.items()
+            if keys <= node.labels.keys() and not node.spec["unschedulable"] and constraint.includes(pod, node)
+        }
+        counts = dict.fromkeys(domains.values(), 0)
+        for other, place in pods:
+            if place in domains and STARTING <= other & PHASE < TERMINATING:
+                info = world.scheduling.pod_info(other)
+                counts[domains[place]] += info.namespace == pod.namespace and constraint.selector.matches(info.labels)
+        return counts

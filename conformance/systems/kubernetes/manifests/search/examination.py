@@ -1,0 +1,160 @@
+"""The examination of one group under one event: which searches are needed, and what follows from them.
+
+A search that has more runs than the cluster can only clear a property, and one whose runs are all real can only break it. So the
+first kind says what is suspected, and the second looks for just that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import suppress
+from dataclasses import dataclass
+from math import inf
+from time import process_time
+
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, applicable
+from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
+from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+
+GLANCE = 100_000
+"""The effort of a first search, after which random walks get their turn."""
+
+
+@dataclass(frozen=True)
+class Examination:
+    """What is known of one group under one event."""
+
+    checked: frozenset[str]
+    """The properties that could have failed."""
+    counterexamples: tuple[Counterexample, ...] = ()
+    outages: tuple[Ref, ...] = ()
+    """The Services with a single replica that can lose it."""
+    unfinished: frozenset[str] = frozenset()
+    """The properties that more effort might decide."""
+    crowded: frozenset[str] = frozenset()
+    """The properties that depend on what other groups do."""
+    is_entangled: bool = False
+    """Whether this group might change what happens to others."""
+    limit: str = ""
+    """A limit that more effort would not lift."""
+    states: int = 0
+    seconds: float = 0.0
+
+
+def examine(scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions) -> Examination:
+    """Examine a group, with so much effort for each search."""
+    return _Examiner(scope, units, limits, reductions).examined(event)
+
+
+class _Examiner:
+    def __init__(self, scope: Scope, units: int, limits: Limits, reductions: Reductions) -> None:
+        self._scope, self._units, self._reductions = scope, units, reductions
+        self._effort, self._began = Effort(limits), process_time()
+        self._depth = scope.first_depth
+        self._searches: list[Search] = []
+        self._suspects: Collection[Finding] | None = None
+        """All that may fail, once a search has shown that nothing else does."""
+        self._real: Search | None = None
+        self._doubts = Doubts()
+
+    def examined(self, event: str) -> Examination:
+        limit = ""
+        try:
+            self._search()
+        except LimitReached as reached:
+            limit = str(reached)
+        self._effort.lift()
+        paths = self._real.findings.paths if self._real else {}
+        counterexamples = [
+            counterexample(self._real, event, *each) for each in paths.items() if self._real and each[0][0] != SINGLE_REPLICA
+        ]
+        outages = {
+            subject: None
+            for each in self._searches[-1:]
+            for name, subject in each.findings.paths
+            if name == SINGLE_REPLICA and subject
+        }
+        checked, doubts = self._checked(outages), self._doubts
+        open_ = (
+            checked
+            if self._suspects is None
+            else checked & {name for name, subject in self._suspects if (name, subject) not in paths}
+        )
+        is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
+        if doubts.has_untried_victims:
+            limit, open_, is_finished = "too many possible victims of a preemption to try each order", checked, False
+        # If a pod might find no room at all, other groups might also prevent what was found without them.
+        crowded = checked if doubts.is_entangled else open_ if doubts.is_crowded else frozenset()
+        crowded |= {each.violation.property for each in counterexamples if doubts.is_starved}
+        return Examination(
+            checked,
+            tuple(counterexamples),
+            tuple(outages),
+            frozenset() if is_finished else open_,
+            crowded,
+            doubts.is_entangled,
+            limit,
+            sum(each.findings.states for each in self._searches),
+            process_time() - self._began,
+        )
+
+    def _search(self) -> None:
+        if self._reductions.merging and self._scope.traits.can_merge:
+            with suppress(NeedsNodes):
+                self._narrow(self._searched("merged"))
+        if self._suspects is not None and not self._suspects:
+            return
+        has_rivals = self._scope.room.has_rivals
+        search = self._searched("widened" if has_rivals else "alone")
+        self._doubts = search.world.crowding.doubts
+        self._narrow(search)
+        if self._doubts.is_crowded and (self._suspects is None or self._suspects):
+            self._searched("alone")
+
+    def _narrow(self, search: Search) -> None:
+        if search.findings.is_complete:
+            self._suspects = [each for each in search.findings.paths if each[0] != SINGLE_REPLICA]
+
+    def _searched(self, mode: Mode) -> Search:
+        while True:
+            self._effort.allow(inf)
+            search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth))
+            self._searches.append(search)
+            try:
+                self._run(search, walks=mode != "merged")
+            except NeedsDepth:
+                self._depth *= 2
+            else:
+                return search
+            finally:
+                is_real = mode == "alone" or (mode == "widened" and not search.world.crowding.doubts.is_crowded)
+                self._real = search if is_real else None
+
+    def _run(self, search: Search, *, walks: bool) -> None:
+        for units in sorted({min(GLANCE, self._units), self._units}):
+            with suppress(Exhausted):
+                self._effort.allow(units)
+                search.breadth_first(self._suspects)
+            with suppress(Exhausted):
+                self._effort.allow(max(units // 8, min(GLANCE, units)) if walks else 0)
+                search.walk(self._suspects)
+
+    def _checked(self, outages: Collection[Ref]) -> frozenset[str]:
+        """A Service or budget counts if it had the pods that it needs, or if the search has not come so far."""
+        checked = {*applicable(self._scope)}
+        finished = [each for each in self._searches if each.findings.is_complete]
+        if finished:
+            promises, services = finished[-1].findings.promises, self._scope.group.services
+            singles = {services[number]["metadata"]["name"] for each in promises for number in each.single_services}
+            if not any(each.services for each in promises) and singles <= {each.name for each in outages}:
+                checked.discard("available")
+            if not any(each.budgets for each in promises):
+                checked.discard("budget_kept")
+        return frozenset(checked)

@@ -1,0 +1,181 @@
+"""Gives names to the pods of a run, so that its moves become steps that people can follow."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+from zlib import crc32
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
+    NodePhase,
+    NodeView,
+    Placement,
+    PodPhase,
+    PodView,
+    Step,
+    Write,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AWAITED,
+    DEAD,
+    GONE,
+    NOMINATED,
+    NOWHERE,
+    PHASE,
+    STARTING,
+    TERMINATING,
+    Move,
+    PodChange,
+    State,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import outlook
+from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
+from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
+from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import Named
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+
+POD_PHASES: tuple[PodPhase, ...] = (
+    "pending", "nominated", "starting", "unready", "ready", "ready", "terminating", "terminating", "completed",
+)  # fmt: skip
+NODE_PHASES: tuple[NodePhase, ...] = ("ready", "draining", "draining", "cordoned", "dead", "unreachable")
+ATTACHED = "its volume is attached to another node"
+
+
+class _Told(NamedTuple):
+    writes: tuple[Write, ...]
+    pods: list[Named]
+    created: Counter[str]
+
+
+class Narration:
+    """A run so far."""
+
+    def __init__(self, world: World, state: State, pods: Iterable[Named]) -> None:
+        self._world, self.state = world, state
+        self._pods = sorted(pods)
+        """The oldest first, apart from those of the first state."""
+        self._taken = {each.name for each in self._pods}
+        self._created: Counter[str] = Counter()
+        self._order = [world.topology.number[each["metadata"]["name"]] for each in world.inventory.nodes]
+
+    def key(self, move: Move) -> str:
+        """What tells a move from the others, under any reductions."""
+        writes = sorted(self._told(move).writes, key=repr)
+        digest = crc32(repr([writes, len(move.state.agenda)]).encode())
+        return f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
+
+    def take(self, stage: str, move: Move) -> Step:
+        """Go on with a move."""
+        key, (writes, self._pods, self._created) = self.key(move), self._told(move)
+        self.state = move.state
+        return Step(stage, move.actor, writes, self.placement(), key)
+
+    def placement(self) -> Placement:
+        """Where the pods are now."""
+        world = self._world
+        nodes = [
+            NodeView(
+                world.topology.names[node],
+                world.topology.nodes[node]["metadata"]["labels"].get(ZONE, ""),
+                self._node_phase(node),
+            )
+            for node in self._order
+        ]
+        return Placement(tuple(nodes), tuple([self._view(each) for each in self._pods]))
+
+    def blocked(self, reconciling: Reconciling) -> Iterator[Write]:
+        """What is tried and rejected in the present state."""
+        world, state = self._world, self.state
+        for name, pod, place in self._pods:
+            if (
+                pod & AWAITED
+                and pod & PHASE < TERMINATING
+                and (rejection := world.budgets.eviction(pod, world.budgets.statuses(state))[0])
+            ):
+                budgets = tuple([ref_of(world.group.budgets[each]) for each in world.templates.of(pod).budgets])
+                yield Write("reject_eviction", self._ref(name, pod), world.topology.names[place], rejection, budgets=budgets)
+        for reconcile in reconciling.reconciles(state, world.hosts.pods(state)):
+            if rejection := reconciling.rejection(state, reconcile):
+                yield Write("reject_create", world.group.workloads[reconcile.workload].ref, detail=rejection)
+
+    def _node_phase(self, node: int) -> NodePhase:
+        phase = NODE_PHASES[self._world.hosts.phase(self.state, node)]
+        return "cordoned" if phase == "ready" and self._world.topology.nodes[node]["spec"].get("unschedulable") else phase
+
+    def _view(self, named: Named) -> PodView:
+        world, (name, pod, place) = self._world, named
+        template, phase, message = world.templates.of(pod), pod & PHASE, ""
+        if phase <= NOMINATED:
+            message = outlook(world, self.state, place, pod)[0].message
+        elif (
+            phase == STARTING
+            and world.hosts.phase(self.state, place) < DEAD
+            and is_attached_elsewhere(world, self.state, place, pod)
+        ):
+            message = ATTACHED
+        node = world.topology.names[place] if phase >= NOMINATED and place != NOWHERE else ""
+        return PodView(name, world.group.workloads[template.workload].ref, node, POD_PHASES[phase], template.revision, message)
+
+    def _ref(self, name: str, pod: int) -> Ref:
+        return Ref("Pod", self._world.templates.of(pod).pod["metadata"]["namespace"], name)
+
+    def _told(self, move: Move) -> _Told:
+        pods: list[Named | None] = [*self._pods]
+        created, writes = self._created.copy(), []
+        touched: set[int] = set()
+        for change in self._ordered(move):
+            if isinstance(change, Write):
+                writes.append(change)
+                continue
+            if change.before == GONE:
+                index = len(pods)
+                pods.append(Named(self._new_name(change.after, created), change.after, change.target))
+            else:
+                wanted = change.before, change.source
+                index = next(i for i, each in enumerate(pods) if each and each[1:] == wanted and i not in touched)
+            touched.add(index)
+            name = (pods[index] or Named("", 0, 0)).name
+            pods[index] = None if change.after == GONE else Named(name, change.after, change.target)
+            writes += self._writes(change, name, writes)
+        return _Told(tuple(writes), [each for each in pods if each], created)
+
+    def _ordered(self, move: Move) -> list[PodChange | Write]:
+        """The changes of a move, with each run of new pods in the order of the nodes in the input."""
+        runs: list[list[PodChange | Write]] = []
+        for change in move.changes:
+            if _is_creation(change) and runs and _is_creation(runs[-1][-1]):
+                runs[-1].append(change)
+            else:
+                runs.append([change])
+        rank = {node: index for index, node in enumerate(self._order)}
+        return [
+            each for run in runs for each in sorted(run, key=lambda one: rank.get(one.target, -1) if _is_creation(one) else 0)
+        ]
+
+    def _new_name(self, pod: int, created: Counter[str]) -> str:
+        template = self._world.templates.of(pod)
+        if template.name:
+            return template.name
+        prefix = self._world.group.workloads[template.workload].ref.name
+        created[prefix] += 1
+        while f"{prefix}-{created[prefix]}" in self._taken:
+            created[prefix] += 1
+        return f"{prefix}-{created[prefix]}"
+
+    def _writes(self, change: PodChange, name: str, earlier: list[Write]) -> list[Write]:
+        if change.verb is None:
+            return []
+        pod = change.after if change.before == GONE else change.before
+        place = change.source if change.target == NOWHERE else change.target
+        ref, node = self._ref(name, pod), "" if place == NOWHERE else self._world.topology.names[place]
+        writes = [Write(change.verb, ref, node, earlier[0].target.name if change.verb == "preempt" else change.detail)]
+        if change.verb in ("delete", "evict", "preempt") and change.after == GONE and STARTING <= pod & PHASE < TERMINATING:
+            writes += [Write("terminated", ref, node)] * (self._world.hosts.phase(self.state, place) < DEAD)
+        return writes
+
+
+def _is_creation(change: PodChange | Write) -> bool:
+    return isinstance(change, PodChange) and change.before == GONE

@@ -1,0 +1,196 @@
+"""Steps of events: what users, autoscalers, `kubectl drain` and failures do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED, Stage, Version
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    AWAITED,
+    CORDONED,
+    DEAD,
+    DRAINING,
+    PHASE,
+    READY,
+    STARTING,
+    TERMINATING,
+    UNREACHABLE,
+    UNREADY,
+    UP,
+    UPGRADING,
+    Due,
+    Move,
+    PodChange,
+    State,
+    in_phase,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+
+DRAIN, FAULT = "drain", "fault"
+
+
+def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
+    """All that is to happen in a stage."""
+    earlier = world.scope.stages[: [each is stage for each in world.scope.stages].index(True)]
+    versions = [[INSTALLED, *[version for each in earlier for version in each.versions]][-1], *stage.versions]
+    agenda = []
+    for number, workload in enumerate(world.group.workloads):
+        for old, new in pairwise(versions):
+            agenda += [Due("apply", number, new)] * (workload.in_version(old) != workload.in_version(new))
+        agenda += [Due("scale_up", number)] * bool(workload.limits and "scale" in stage.events)
+    return *agenda, *[Due(each) for each in stage.events if each in (*FAULTS, "failover")]
+
+
+def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Move]:
+    """The moves with which parts of the event begin, at some of the nodes."""
+    applying = set()
+    for index, due in enumerate(state.agenda):
+        rest = state._replace(agenda=(*state.agenda[:index], *state.agenda[index + 1 :]))
+        if due.event == "apply":
+            if due.workload not in applying:  # The versions of a workload are applied in their order.
+                applying.add(due.workload)
+                yield _applied(world, rest, due)
+        elif due.event in ("scale_up", "scale_down"):
+            yield from _scaled(world, rest, due)
+        elif due.event == "drain":
+            yield from _cordoned(world, rest, nodes, DRAINING)
+        elif due.event == "upgrade" and UPGRADING not in _phases(world, state):
+            yield from _cordoned(world, state, nodes, UPGRADING)
+        elif due.event == "node_loss":
+            yield from [_failed(world, rest, [node], ()) for node in nodes if world.hosts.phase(state, node) < DEAD]
+        elif due.event == "zone_loss":
+            yield from _lost_zones(world, rest)
+
+
+def node_moves(world: World, state: State) -> Iterator[Move]:
+    """The moves that go on with a drain or a failure."""
+    phases = _phases(world, state)
+    if DEAD in phases:
+        yield _noticed(world, state, [node for node, phase in enumerate(phases) if phase == DEAD])
+    if DRAINING in phases or UPGRADING in phases:
+        for node in [node for node, phase in enumerate(phases) if phase in (DRAINING, UPGRADING)]:
+            yield from _drain_moves(world, state, node)
+
+
+def _phases(world: World, state: State) -> list[int]:
+    hosts = world.hosts.all
+    return [hosts[each].phase for each in state.nodes]
+
+
+def _node(world: World, node: int) -> Ref:
+    return Ref("Node", "", world.topology.names[node])
+
+
+def _with_objects(world: World, state: State, workload: int, objects: tuple[int, ...]) -> State:
+    """The state after a user has changed a workload. With fewer replicas, a budget may require fewer pods."""
+    state = state._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
+    statuses = world.budgets.statuses(state._replace(outage=None))
+    budgets = [
+        (number, min(required, statuses[number].desired) if statuses[number].observed_generation else required)
+        for number, required in state.promise.budgets
+    ]
+    return state._replace(promise=state.promise._replace(budgets=tuple(budgets)))
+
+
+def _applied(world: World, state: State, due: Due) -> Move:
+    workload, before = world.group.workloads[due.workload], state.workloads[due.workload]
+    objects = world.controllers.applied(due.workload, before, due.version)
+    if objects:
+        write = Write("apply", workload.ref, detail=_described(world, due.version))
+        return Move("user", (write,), _with_objects(world, state, due.workload, objects))
+    own = [(pod, place) for pod, place in world.hosts.pods(state) if world.templates.of(pod).workload == due.workload]
+    changes = [world.deletion("delete", state, place, pod) for pod, place in own]
+    after = world.hosts.changed(_with_objects(world, state, due.workload, ()), changes)
+    return Move("user", (Write("delete", workload.ref), *changes), after)
+
+
+def _described(world: World, version: Version) -> str:
+    if version.is_bad:
+        return "a new template whose pods never become ready"
+    if version == INSTALLED:
+        return "the template that it had at first"
+    return "the new version" if version.number == 1 and world.inventory.problem.old is not None else "a new template"
+
+
+def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
+    workload, objects = world.group.workloads[due.workload], state.workloads[due.workload]
+    assert workload.limits
+    if not objects:
+        return
+    least, most = workload.limits
+    present = world.controllers.objects[objects[0]]["spec"]["replicas"]
+    goes_up = due.event == "scale_up" and present != most
+    for replicas in [most] if goes_up else range(least, most):
+        scaled = (world.controllers.with_spec(objects[0], replicas=replicas), *objects[1:])
+        after = _with_objects(world, state, due.workload, scaled)
+        writes = (Write("scale", workload.ref, before=present, after=replicas),)
+        yield Move("autoscaler", writes, after)
+        if goes_up and least < most:
+            yield Move("autoscaler", writes, after._replace(agenda=(*after.agenda, due._replace(event="scale_down"))))
+
+
+def _cordoned(world: World, state: State, nodes: Sequence[int], phase: int) -> Iterator[Move]:
+    """A drain lists the pods of the node once, and leaves those of DaemonSets."""
+    for node in nodes:
+        host = world.hosts.all[state.nodes[node]]
+        if host.phase == UP:
+            listed = [pod for pod in host.pods if pod & PHASE >= STARTING and not world.templates.of(pod).is_daemon]
+            changes = [PodChange(None, node, pod, node, pod | AWAITED) for pod in listed]
+            after = world.hosts.changed(world.hosts.with_phase(state, node, phase), changes)
+            yield Move(DRAIN, (Write("cordon", _node(world, node)), *changes), after)
+
+
+def _drain_moves(world: World, state: State, node: int) -> Iterator[Move]:
+    host, ref = world.hosts.all[state.nodes[node]], _node(world, node)
+    awaited = [pod for pod in dict.fromkeys(host.pods) if pod & AWAITED]
+    if not awaited and host.phase == DRAINING:
+        yield Move(DRAIN, (Write("drained", ref),), world.hosts.with_phase(state, node, CORDONED))
+    elif not awaited:
+        writes, after = (Write("drained", ref), Write("uncordon", ref)), world.hosts.with_phase(state, node, UP)
+        yield Move(DRAIN, writes, after)
+        yield Move(DRAIN, writes, after._replace(agenda=tuple([each for each in state.agenda if each.event != "upgrade"])))
+    running = [pod for pod in awaited if pod & PHASE < TERMINATING]
+    statuses = world.budgets.statuses(state) if running else ()
+    for pod in running:
+        rejection, left = world.budgets.eviction(pod, statuses)
+        if not rejection:
+            change = world.deletion("evict", state, node, pod)
+            after = world.hosts.changed(state, [change])
+            yield Move(DRAIN, (change,), after._replace(outage=state.outage._replace(budgets=left)) if state.outage else after)
+
+
+def _lost_zones(world: World, state: State) -> Iterator[Move]:
+    topology = world.topology
+    for number, zone in enumerate(topology.zones):
+        living = [node for node, each in enumerate(topology.zone_of) if each == number and world.hosts.phase(state, node) < DEAD]
+        if zone and living:
+            yield _failed(world, state, living, [Write("fail", Ref("Zone", "", zone))])
+
+
+def _failed(world: World, state: State, nodes: Sequence[int], first: Sequence[Write]) -> Move:
+    """A drain gives up a node that fails. No pod can go to one that was cordoned, so that counts as noticed at once."""
+    changes = []
+    for node in nodes:
+        host = world.hosts.all[state.nodes[node]]
+        changes += [PodChange(None, node, pod, node, pod & ~AWAITED if host.phase == UP else _unready(pod)) for pod in host.pods]
+        state = world.hosts.with_phase(state, node, DEAD if host.phase == UP else UNREACHABLE)
+    writes = sorted([Write("fail", _node(world, node)) for node in nodes])
+    return Move(FAULT, (*first, *writes, *changes), world.hosts.changed(state, changes))
+
+
+def _noticed(world: World, state: State, nodes: Sequence[int]) -> Move:
+    changes = [
+        PodChange(None, node, pod, node, _unready(pod)) for node in nodes for pod in world.hosts.all[state.nodes[node]].pods
+    ]
+    for node in nodes:
+        state = world.hosts.with_phase(state, node, UNREACHABLE)
+    writes = sorted([Write("taint", _node(world, node)) for node in nodes])
+    return Move("node-controller", (*writes, *changes), world.hosts.changed(state, changes))
+
+
+def _unready(pod: int) -> int:
+    return in_phase(pod & ~AWAITED, UNREADY) if pod & PHASE in (READY, AVAILABLE) else pod & ~AWAITED

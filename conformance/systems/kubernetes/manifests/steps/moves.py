@@ -1,0 +1,98 @@
+"""All moves of a state, and those that can be taken at once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    COMPLETED,
+    NOMINATED,
+    NOWHERE,
+    PHASE,
+    READY,
+    STARTING,
+    Move,
+    State,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import event_moves, node_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.failing_over import FAILOVER, failover_moves, takeover_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import scheduler_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconcile, Reconciling
+from kubeproof.conformance.systems.kubernetes.manifests.steps.running import kubelet_move, taint_move
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+
+
+class Moves:
+    """The moves of a world during one stage."""
+
+    def __init__(self, world: World, reconciling: Reconciling, stage: Stage) -> None:
+        self._world, self._reconciling = world, reconciling
+        traits, is_ordered = world.traits, world.reductions.order
+        self._is_calm = is_ordered and traits.is_calm(stage)
+        self._creates_at_once = is_ordered and traits.creates_at_once(stage)
+        self._binds_at_once = is_ordered and traits.binds_at_once(stage, is_merged=world.is_merged)
+        self._may_misplace = "failover" in stage.events
+
+    def necessary(self, state: State) -> list[Move]:
+        """The moves that a search has to try: one that can be taken at once, or else all."""
+        pods = self._world.hosts.pods(state)
+        self._world.effort.spend(3 + len(pods) // 4)
+        reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
+        if move := self._at_once(state, pods, reconciles):
+            return [move]
+        return [move for _, source in self._sources(state, pods, reconciles) for move in source]
+
+    def sources(self, state: State) -> list[tuple[str, Iterable[Move]]]:
+        """All moves by the kind of their actor. They are computed only when they are asked for."""
+        pods = self._world.hosts.pods(state)
+        self._world.effort.spend(3 + len(pods) // 2)
+        return self._sources(state, pods, [] if state.outage else [*self._reconciling.reconciles(state, pods)])
+
+    def _at_once(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> Move | None:
+        world = self._world
+        for each in reconciles:
+            is_free = self._creates_at_once and each.plan.actor == "replicaset-controller"
+            if (is_free or (self._is_calm and not world.group.limited)) and not each.plan.ties and not each.plan.deletes:
+                for move in self._reconciling.moves(state, each):
+                    return move
+        for pod, place in pods if self._is_calm or self._binds_at_once else ():
+            phase = pod & PHASE
+            if self._is_calm and phase in (STARTING, READY) and world.templates.of(pod).final != COMPLETED:
+                if found := kubelet_move(world, state, place, pod):
+                    return found
+            elif self._binds_at_once and phase <= NOMINATED:
+                for move in scheduler_moves(world, state, place, pod, [] if place != NOWHERE else range(len(state.nodes))):
+                    if move.is_certain:
+                        return move
+        return None
+
+    def _sources(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> list[tuple[str, Iterable[Move]]]:
+        world, reconciling = self._world, self._reconciling
+        nodes = world.topology.distinct(state)
+        sources: list[tuple[str, Iterable[Move]]] = [(each.plan.actor, reconciling.moves(state, each)) for each in reconciles]
+        acting = {NOWHERE, *nodes}
+        for pod, place in dict.fromkeys(pods):
+            if place not in acting or pod & PHASE == COMPLETED:
+                continue
+            if pod & PHASE <= NOMINATED:
+                sources.append(("scheduler", scheduler_moves(world, state, place, pod, nodes)))
+            else:
+                sources.append(("terminating" if pod & PHASE > AVAILABLE else "running", self._on_node(state, place, pod)))
+        sources.append(("nodes", node_moves(world, state) if not state.outage else self._without_leader(state, pods)))
+        if state.agenda:
+            sources.append(("event", event_moves(world, state, nodes)))
+            if FAILOVER in state.agenda and not state.outage:
+                sources.append(("failover", failover_moves(world, reconciling, state, pods)))
+        return sources
+
+    def _on_node(self, state: State, node: int, pod: int) -> Iterator[Move]:
+        if move := kubelet_move(self._world, state, node, pod, may_be_misplaced=self._may_misplace):
+            yield move
+        if not state.outage and (move := taint_move(self._world, state, node, pod)):
+            yield move
+
+    def _without_leader(self, state: State, pods: Pods) -> Iterator[Move]:
+        yield from [each for each in node_moves(self._world, state) if each.actor != "node-controller"]
+        yield from takeover_moves(self._reconciling, state, pods)

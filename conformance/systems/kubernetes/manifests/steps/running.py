@@ -1,0 +1,80 @@
+"""Steps of pods on nodes. The phases of a pod stand in for the kubelet; its admission and taint eviction are those of impl/."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Verb
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    AWAITED,
+    COMPLETED,
+    DEAD,
+    GONE,
+    NOWHERE,
+    PHASE,
+    READY,
+    STARTING,
+    TERMINATING,
+    UNREADY,
+    Move,
+    PodChange,
+    State,
+    in_phase,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.impl.node.admission import rejection
+
+KUBELET = "kubelet"
+
+
+def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misplaced: bool = False) -> Move | None:
+    """The next step of a pod that is bound, if it has one. A scheduler with a stale view may have misplaced it."""
+    phase = pod & PHASE
+    if phase in (UNREADY, AVAILABLE) or world.hosts.all[state.nodes[node]].phase >= DEAD:
+        return None
+    if phase >= TERMINATING:
+        return _move(world, state, "terminated", node, pod, GONE)
+    if phase == READY:
+        return _move(world, state, "available", node, pod, in_phase(pod, AVAILABLE))
+    template = world.templates.of(pod)
+    if (template.node_name or may_be_misplaced) and (reason := _rejection(world, state, node, pod)):
+        return _move(world, state, "reject_pod", node, pod, GONE, reason)
+    if template.final == STARTING or (template.claims and is_attached_elsewhere(world, state, node, pod)):
+        return None
+    if template.final == COMPLETED:
+        change = PodChange("complete", node, pod, NOWHERE, in_phase(pod & ~AWAITED, COMPLETED))
+        return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
+    if template.final == UNREADY:
+        return _move(world, state, "start", node, pod, in_phase(pod, UNREADY))
+    return _move(world, state, "ready", node, pod, in_phase(pod, READY if template.waits_to_be_available else AVAILABLE))
+
+
+def taint_move(world: World, state: State, node: int, pod: int) -> Move | None:
+    """The deletion of a pod that does not tolerate a taint of its node for ever."""
+    if pod & PHASE >= TERMINATING or not world.expires[pod, node, world.hosts.all[state.nodes[node]].phase]:
+        return None
+    change = world.deletion("delete", state, node, pod)
+    return Move("taint-eviction-controller", (change,), world.hosts.changed(state, [change]))
+
+
+def is_attached_elsewhere(world: World, state: State, node: int, pod: int) -> bool:
+    """Whether a pod on another node still uses a volume that only one node can have."""
+    claims = {each for each in world.templates.of(pod).claims if world.inventory.storage.claims[each].is_attached}
+    return bool(claims) and any(
+        place not in (node, NOWHERE) and other & PHASE > STARTING and not claims.isdisjoint(world.templates.of(other).claims)
+        for other, place in world.hosts.pods(state)
+    )
+
+
+def _rejection(world: World, state: State, node: int, pod: int) -> str:
+    others = world.hosts.changed(state, [PodChange(None, node, pod, node, GONE)]).nodes[node]
+    info, node_info = world.scheduling.pod_info(pod), world.scheduling.node_info(node, others)
+    world.crowding.require_depth(state.nodes, spare=1)
+    found = rejection(info, node_info)
+    if found is None:
+        world.crowding.on_named_node(info, node_info)
+    return found.message if found else ""
+
+
+def _move(world: World, state: State, verb: Verb, node: int, before: int, after: int, detail: str = "") -> Move:
+    change = PodChange(verb, node, before, node, after, detail)
+    return Move(KUBELET, (change,), world.hosts.changed(state, [change]))

@@ -1,0 +1,79 @@
+"""Budgets: their statuses as the disruption controller writes them, and evictions as the API server decides them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, budget_status, eviction, last_write, view_of
+from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    AWAITED,
+    COMPLETED,
+    NOW,
+    PENDING,
+    PHASE,
+    PREEMPTED,
+    READY,
+    TERMINATING,
+    BudgetStatus,
+    Hosts,
+    Memo,
+    State,
+    in_phase,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import CALL, Controllers
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
+from kubeproof.impl.client.view import key_of
+from kubeproof.impl.controllers.disruption import DISRUPTION
+
+AS_COUNTED = {READY: AVAILABLE, AVAILABLE: AVAILABLE, TERMINATING: TERMINATING, PREEMPTED: TERMINATING, COMPLETED: COMPLETED}
+"""The phases that the controller tells apart. All others are like PENDING to it."""
+Statuses = tuple[BudgetStatus, ...]
+
+
+class Budgets:
+    """The budgets of a group."""
+
+    def __init__(
+        self, budgets: Sequence[Json], api: Api, templates: Templates, controllers: Controllers, hosts: Hosts, effort: Effort
+    ) -> None:
+        self._budgets, self._api, self._templates, self._controllers = budgets, api, templates, controllers
+        self._hosts, self._effort = hosts, effort
+        self._statuses, self._evictions = Memo(self._counted), Memo(self._evicted)
+        self._as_counted = Memo(self._counted_as)
+
+    def statuses(self, state: State) -> Statuses:
+        """The status of each budget. It is fresh, unless the controller manager has no leader."""
+        if state.outage:
+            return state.outage.budgets
+        pods = [self._as_counted[pod] for pod, _ in self._hosts.pods(state)] if self._budgets else []
+        return self._statuses[tuple(sorted([pod for pod in pods if pod is not None])), state.workloads]
+
+    def eviction(self, pod: int, statuses: Statuses) -> tuple[str, Statuses]:
+        """The reason why the eviction of a pod is rejected or "", and the statuses that it leaves."""
+        return self._evictions[pod & ~AWAITED, statuses]
+
+    def _counted_as(self, pod: int) -> int | None:
+        template = self._templates.of(pod)
+        is_removed = pod & PHASE == COMPLETED and template.owner and "ttlSecondsAfterFinished" in template.owner["spec"]
+        return in_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if template.budgets and not is_removed else None
+
+    def _counted(self, key: tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]) -> Statuses:
+        pods, workloads = key
+        self._effort.spend((CALL + len(pods)) * len(self._budgets))
+        owners = [self._controllers.objects[number] for objects in workloads for number in objects]
+        view = view_of([*self._budgets, *owners, *[self._templates.object(pod, "n", index) for index, pod in enumerate(pods)]])
+        steps = [DISRUPTION.reconcile(view, None, key_of(budget), NOW) for budget in self._budgets]
+        return tuple([budget_status(last_write(step, self._api)["status"]) for step in steps])
+
+    def _evicted(self, key: tuple[int, Statuses]) -> tuple[str, Statuses]:
+        pod, statuses = key
+        numbers = self._templates.of(pod).budgets
+        if not numbers:
+            return "", statuses
+        own = [(self._budgets[number], statuses[number]) for number in numbers]
+        rejection, after = eviction(self._templates.object(pod, "n", 0), own)
+        changed = dict(zip(numbers, after, strict=True))
+        return rejection, tuple([changed.get(number, status) for number, status in enumerate(statuses)])

@@ -1,0 +1,284 @@
+"""Calls of the controllers of impl/. Each call is remembered by what it reads.
+
+A controller sees the present pods and fresh statuses. Its requests are answered here, and become a Plan: its writes in order,
+and the ties that it has met.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Generator, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
+from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
+from kubeproof.conformance.systems.kubernetes.manifests.events import Version
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.state import NOW, Counts, Memo
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE, Templates, for_node
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, collection_of
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.daemon_pods import GENERATION, REQUIRED
+from kubeproof.impl.controllers.daemon_set import daemon_set
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.stateful_set import stateful_set
+
+Objects = tuple[int, ...]
+"""The numbers of a workload's objects: itself, then its ReplicaSets or ControllerRevisions."""
+CALL = 25
+"""The effort of a call, apart from its pods and nodes."""
+KINDS = {RESOURCES[kind]: kind for kind in ("ReplicaSet", "ControllerRevision")}
+
+
+class Update(NamedTuple):
+    """A write to an object of the workload. `position` is its place among them, one past the last for a new one."""
+
+    position: int
+    object: int
+    write: Write
+
+
+class Creation(NamedTuple):
+    """A new pod. Only that of a DaemonSet has a node."""
+
+    pod: int
+    node: str = ""
+
+
+class Deletion(NamedTuple):
+    """The deletion of a pod, by its index among those that the controller was shown."""
+
+    pod: int
+
+
+Operation = Update | Creation | Deletion
+
+
+class Tie(NamedTuple):
+    """Any `size` of these operations may be done."""
+
+    options: tuple[Creation | Deletion, ...]
+    size: int
+
+
+class Plan(NamedTuple):
+    """What one reconcile does."""
+
+    actor: str
+    operations: tuple[Operation, ...]
+    ties: tuple[Tie, ...]
+    status: Json
+    """The status that it has computed."""
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether it changes nothing but a status."""
+        return not self.operations and not self.ties
+
+    @property
+    def deletes(self) -> bool:
+        """Whether it deletes pods."""
+        options = [each for tie in self.ties for each in tie.options]
+        return any(isinstance(each, Deletion) for each in (*self.operations, *options))
+
+
+class Controllers:
+    """The controllers of a group's workloads."""
+
+    def __init__(self, workloads: Sequence[Workload], templates: Templates, effort: Effort) -> None:
+        self._workloads, self._templates, self._effort = workloads, templates, effort
+        self.objects: list[Json] = []
+        self._numbers: dict[str, int] = {}
+        self._ties: list[tuple[Sequence[Any], int]] = []
+        self._by_kind: dict[str, Controller] = {
+            "Deployment": DEPLOYMENT,
+            "ReplicaSet": replica_set(AS_RELEASED, self._pick),
+            "StatefulSet": stateful_set(AS_RELEASED),
+            "DaemonSet": daemon_set(self._pick),
+            "Job": JOB,
+        }
+        self.of_set = Memo(self._of_set)
+        """By workload, objects, the position of the one that acts, its pods, and their nodes if these matter."""
+        self.of_replica_set = Memo(self._of_replica_set)
+        """By workload, the ReplicaSet, and its pods."""
+        self.of_deployment = Memo(self._of_deployment)
+        """By workload, objects, the statuses of its ReplicaSets, and pods if it waits for them."""
+
+    def number(self, value: Json) -> int:
+        """The number of an object, without what only reports: versions, conditions, and most of the status."""
+        metadata = value["metadata"] | {"resourceVersion": "1", "generation": 1}
+        if value["kind"] == "Deployment":
+            metadata.pop("annotations", None)  # the revision, which its ReplicaSets have, too
+        revision = value.get("status", {}).get("currentRevision")
+        value = value | {"metadata": metadata, "status": {"replicas": 0} | ({"currentRevision": revision} if revision else {})}
+        number = self._numbers.setdefault(json.dumps(value, sort_keys=True), len(self.objects))
+        if number == len(self.objects):
+            self.objects.append(value)
+        return number
+
+    def applied(self, workload: int, objects: Objects, version: Version) -> Objects:
+        """The objects after a version was applied. It keeps the replicas that an autoscaler has set."""
+        given = self._workloads[workload]
+        value = given.in_version(version)
+        if value is None:
+            return ()
+        spec = value["spec"] | {"template": self._templates.abridged(value, version.number)}
+        if objects and given.limits and "replicas" in spec:
+            spec["replicas"] = min(max(self.objects[objects[0]]["spec"]["replicas"], given.limits[0]), given.limits[1])
+        metadata = {name: value["metadata"][name] for name in ("name", "namespace", "uid", "creationTimestamp")}
+        if value["kind"] == "DaemonSet":
+            metadata["annotations"] = {GENERATION: spec["template"]["spec"]["containers"][0]["name"]}
+        status = self.objects[objects[0]]["status"] if objects else {}
+        return self.number(value | {"metadata": metadata, "spec": spec, "status": status}), *objects[1:]
+
+    def with_spec(self, number: int, **fields: Any) -> int:
+        """An object with other fields in its specification."""
+        value = self.objects[number]
+        return self.number(value | {"spec": value["spec"] | fields})
+
+    def of_daemon_set(self, workload: int, objects: Objects, pods: Sequence[tuple[int, str]], nodes: Sequence[Json]) -> Plan:
+        """The plan of a DaemonSet, which reads all nodes."""
+        values = [self._templates.object(pod, node, index) for index, (pod, node) in enumerate(pods)]
+        return self._reconciled(workload, [self.objects[each] for each in objects], 0, values, nodes)
+
+    def _of_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
+        workload, objects, position, pods, nodes = key
+        values = [self.objects[each] for each in objects]
+        shown = [self._templates.object(pod, f"n{nodes[index] if nodes else index}", index) for index, pod in enumerate(pods)]
+        plan = self._reconciled(workload, values, position, shown)
+        if values[0]["kind"] == "StatefulSet" and not values[0]["spec"]["updateStrategy"].get("rollingUpdate"):
+            # Without that field, the status says which pods come back with the old template.
+            values[0] = values[0] | {"status": values[0]["status"] | {"currentReplicas": plan.status.get("currentReplicas", 0)}}
+            plan = self._reconciled(workload, values, position, shown)
+        return plan
+
+    def _of_replica_set(self, key: tuple[int, int, tuple[int, ...]]) -> Plan:
+        workload, number, pods = key
+        return self._of_set((workload, (number,), 0, pods, ()))
+
+    def _of_deployment(self, key: tuple[int, Objects, Counts, tuple[int, ...]]) -> Plan:
+        workload, objects, counts, pods = key
+        values = [self.objects[each] for each in objects]
+        for position, (replicas, available) in enumerate(counts, 1):
+            status = {"replicas": replicas, "readyReplicas": available, "availableReplicas": available, "observedGeneration": 1}
+            values[position] = values[position] | {"status": status}
+        return self._reconciled(workload, values, 0, [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)])
+
+    def _pick(self, candidates: Sequence[Any], count: int) -> Sequence[Any]:
+        if 0 < count < len(candidates):
+            self._ties.append((candidates, count))
+        return candidates[:count]
+
+    def _reconciled(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
+        self._effort.spend(CALL + 2 * len(pods) + len(nodes))
+        view, controller = view_of([*values, *pods, *nodes]), self._by_kind[values[position]["kind"]]
+        self._ties = []
+        step = controller.reconcile(view, None, key_of(values[position]), NOW)
+        return self.planned(controller.name, step, workload, values, position, view, pods)
+
+    def planned(
+        self,
+        actor: str,
+        step: Generator[Any, Any, Any],
+        workload: int,
+        values: list[Json],
+        position: int,
+        view: View,
+        pods: Sequence[Json] = (),
+    ) -> Plan:
+        """Run a step of a controller that acts for the object at a position."""
+        indexes = {pod["metadata"]["name"]: index for index, pod in enumerate(pods)}
+        values, status = [*values], values[position]["status"]
+        operations: list[Operation] = []
+        response = None
+        while request := _sent(step, response):
+            resource, namespace = collection_of(request.path)
+            name = request.path.removesuffix("/status").removeprefix(f"{resource.path(namespace)}/")
+            body = json.loads(request.body or "{}")
+            if request.method == "GET":
+                body = view.get(resource, (namespace, name))
+            elif resource == PODS and request.method == "POST":
+                operations.append(self._creation(workload, values[position], body))
+            elif resource == PODS and request.method == "DELETE":
+                operations.append(Deletion(indexes[name]))
+            elif request.method == "POST" and resource != PERSISTENT_VOLUME_CLAIMS:
+                body = _stored(KINDS[resource], namespace, body, len(values))
+                values.append(body)
+                operations.append(Update(len(values) - 1, self.number(body), _creation_of(body)))
+            elif request.method == "PUT" and resource not in (PODS, PERSISTENT_VOLUME_CLAIMS):
+                status = body["status"] if request.path.endswith("/status") else status
+                operations += self._updated(values, body)
+            response = Response(200, body)
+        ties = [self._tie(candidates, count, operations, indexes) for candidates, count in self._ties]
+        self._ties = []
+        return Plan(actor, tuple(operations), tuple(ties), status)
+
+    def _creation(self, workload: int, owner: Json, body: Json) -> Creation:
+        if owner["kind"] != "DaemonSet":
+            return Creation(self._templates.created(workload, owner, body))
+        terms = body["spec"]["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"]
+        anywhere = body | {"spec": for_node(body["spec"], ANY_NODE)}
+        return Creation(self._templates.created(workload, owner, anywhere), terms[0]["matchFields"][0]["values"][0])
+
+    def _updated(self, values: list[Json], new: Json) -> list[Update]:
+        position = [ref_of(each) for each in values].index(ref_of(new))
+        old, values[position] = values[position], new
+        if _kept(old) == _kept(new):
+            return []
+        before, after = [each.get("spec", {}).get("replicas") for each in (old, new)]
+        if before != after:
+            write = Write("scale", ref_of(new), before=before, after=after)
+        else:
+            write = Write(
+                "update", ref_of(new), detail="its current revision" if new["kind"] == "StatefulSet" else "its revision"
+            )
+        return [Update(position, self.number(new), write)]
+
+    def _tie(self, candidates: Sequence[Any], count: int, operations: list[Operation], indexes: dict[str, int]) -> Tie:
+        """Take the operations on the first candidates out of the others. Candidates are pods to delete, or nodes for new ones."""
+        options: list[Creation | Deletion]
+        if isinstance(candidates[0], str):
+            pod = next(each.pod for each in operations if isinstance(each, Creation))
+            options = [Creation(pod, node) for node in candidates]
+        else:
+            options = [Deletion(indexes[each["metadata"]["name"]]) for each in candidates]
+        for each in options[:count]:
+            operations.remove(each)
+        return Tie(tuple(options), count)
+
+
+def _sent(step: Generator[Any, Any, Any], response: Response | None) -> Request | None:
+    try:
+        request: Request = step.send(response)
+    except StopIteration:
+        return None
+    return request
+
+
+def _kept(value: Json) -> tuple[object, ...]:
+    """What a controller may change of an object, apart from what only reports."""
+    annotations = value["kind"] != "Deployment" and value["metadata"].get("annotations")
+    return annotations, value.get("spec"), value.get("revision"), value.get("status", {}).get("currentRevision")
+
+
+def _stored(kind: str, namespace: str, body: Json, age: int) -> Json:
+    added = {"namespace": namespace, "uid": body["metadata"]["name"], "generation": 1, "resourceVersion": "1"}
+    metadata = body["metadata"] | added | {"creationTimestamp": timestamp(NOW - 1000 + age)}
+    return body | {"apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "status": {"replicas": 0}}
+
+
+def _creation_of(value: Json) -> Write:
+    return Write("create", ref_of(value), after=value.get("spec", {}).get("replicas"))
+
+
+def updated(objects: Objects, update: Update) -> Objects:
+    """The objects after an update."""
+    return *objects[: update.position], update.object, *objects[update.position + 1 :]

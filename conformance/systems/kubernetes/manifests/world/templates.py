@@ -1,0 +1,230 @@
+"""Templates: a pod as the API server admits it, without a name and a node. Objects are made of them only for calls of impl/."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+from hashlib import sha256
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    COMPLETED,
+    LONG_AGO,
+    NOMINATED,
+    NOW,
+    PHASE,
+    PREEMPTED,
+    READY,
+    STARTING,
+    TEMPLATE,
+    TERMINATING,
+    UNREADY,
+)
+from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.client.requests import PODS
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.controllers.daemon_pods import REQUIRED
+from kubeproof.impl.node.images import behaviour
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.claims import claim_names
+
+ANY_NODE = "any-node"
+READ_BY_CONTROLLER = {
+    "DaemonSet": ("nodeName", "nodeSelector", "affinity", "tolerations", "hostNetwork"),
+    "StatefulSet": ("volumes",),
+    "Job": ("restartPolicy",),
+}
+"""The fields of a pod's specification that its controller reads. It only copies the others."""
+LEFT_OUT = ("nodeName", "resourceClaims", "schedulingGates")
+GRACE_S = 30
+
+
+@dataclass(frozen=True, eq=False)
+class Template:
+    """What equal pods have in common."""
+
+    pod: Json
+    body: Json
+    """The pod as its controller submits it."""
+    workload: int
+    source: str
+    """The digest of the workload's template."""
+    owner: Json | None
+    revision: int
+    name: str
+    """Empty if names are generated."""
+    node_name: str
+    """The node that the pod names itself."""
+    final: int
+    """The phase in which it stays."""
+    waits_to_be_available: bool
+    is_daemon: bool
+    claims: tuple[int, ...]
+    services: tuple[int, ...]
+    former_services: tuple[int, ...]
+    """Those that select it in the deployed version."""
+    budgets: tuple[int, ...]
+    rejection: str
+    """Why it can never be created."""
+
+
+class Templates:
+    """The templates of a group, numbered as they are met."""
+
+    def __init__(self, inventory: Inventory, group: Group) -> None:
+        self._inventory, self._group = inventory, group
+        self.all: list[Template] = []
+        self._numbers: dict[tuple[int, str], int] = {}
+        self._stuck: dict[tuple[int, int], int] = {}
+        self._sources: dict[str, tuple[Json, int]] = {}
+        self._objects: dict[tuple[int, str, int], Json] = {}
+
+    def of(self, pod: int) -> Template:
+        """The template of a pod."""
+        return self.all[pod >> TEMPLATE]
+
+    def abridged(self, value: Json, revision: int) -> Json:
+        """The template of a workload with a digest for all that its controller only copies. That keeps each call short."""
+        template = template_of(value)
+        digest = sha256(json.dumps([ref_of(value), template], sort_keys=True).encode()).hexdigest()[:16]
+        self._sources.setdefault(digest, (template, revision))
+        spec = {name: template["spec"][name] for name in READ_BY_CONTROLLER.get(value["kind"], ()) if name in template["spec"]}
+        return {
+            "metadata": {"labels": template["metadata"].get("labels") or {}},
+            "spec": spec | {"containers": [{"name": digest}]},
+        }
+
+    def unabridged(self, value: Json) -> Json:
+        """A template or pod with all that `abridged` has left out."""
+        template, _ = self._sources[source_of(value)]
+        annotations = (template["metadata"].get("annotations") or {}) | (value["metadata"].get("annotations") or {})
+        spec = template["spec"] | value["spec"] | {"containers": template["spec"]["containers"]}
+        return {"metadata": value["metadata"] | ({"annotations": annotations} if annotations else {}), "spec": spec}
+
+    def created(self, workload: int, owner: Json, body: Json) -> int:
+        """The pod that a controller creates with this request, pending."""
+        key = workload, json.dumps(body)
+        if key not in self._numbers:
+            namespace, api, whole = owner["metadata"]["namespace"], self._inventory.api, self.unabridged(body)
+            admitted = api.admitted(namespace, whole)
+            pod = whole | {"metadata": whole["metadata"] | {"namespace": namespace}} if isinstance(admitted, str) else admitted
+            template = self._template(workload, pod, whole, owner, source_of(body))
+            rejection = admitted if isinstance(admitted, str) else api.quota_rejection(PODS, namespace, whole, ())
+            self._numbers[key] = self._add(replace(template, rejection=rejection or template.rejection))
+        return self._numbers[key]
+
+    def bare(self, workload: int, pod: Json) -> int:
+        """A pod that no modelled controller owns, pending."""
+        key = workload, ""
+        if key not in self._numbers:
+            owners = [each["kind"] for each in pod["metadata"].get("ownerReferences") or ()]
+            metadata = template_of(pod)["metadata"] | {name: pod["metadata"][name] for name in ("name", "namespace")}
+            own = {"metadata": metadata, "spec": pod["spec"]}
+            template = self._template(workload, own, own, None, "")
+            self._numbers[key] = self._add(replace(template, is_daemon="DaemonSet" in owners or "Node" in owners))
+        return self._numbers[key]
+
+    def stuck(self, pod: int, phase: int) -> int:
+        """The same pod, if it stays in a phase for ever."""
+        if (pod, phase) not in self._stuck:
+            self._stuck[pod, phase] = self._add(replace(self.of(pod), final=phase)) | phase
+        return self._stuck[pod, phase]
+
+    def object(self, pod: int, node: str, index: int) -> Json:
+        """A pod as controllers and the scheduler see it. `index` tells it from equal ones."""
+        key = pod, node, index
+        if key not in self._objects:
+            self._objects[key] = self._object(pod, node, index)
+        return self._objects[key]
+
+    def _object(self, pod: int, node: str, index: int) -> Json:
+        template, phase = self.of(pod), pod & PHASE
+        name = template.name or f"{pod}/{node}/{index}"
+        metadata = template.pod["metadata"] | {"name": name, "uid": name, "resourceVersion": "1", "creationTimestamp": LONG_AGO}
+        spec = template.pod["spec"]
+        if template.is_daemon and template.owner:
+            spec = for_node(spec, node)
+        if phase >= STARTING and node:
+            spec = spec | {"nodeName": node}
+        if phase in (TERMINATING, PREEMPTED):
+            metadata |= {"deletionTimestamp": timestamp(NOW + GRACE_S), "deletionGracePeriodSeconds": GRACE_S}
+            metadata.pop("finalizers", None)  # so that a Job does not count a disruption as a failure
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": _status(phase, node)}
+
+    def _add(self, template: Template) -> int:
+        self.all.append(template)
+        return len(self.all) - 1 << TEMPLATE
+
+    def _template(self, workload: int, pod: Json, body: Json, owner: Json | None, source: str) -> Template:
+        group, storage = self._group, self._inventory.storage
+        info = PodInfo(pod | {"metadata": pod["metadata"] | {"name": "any"}})
+        kind = group.workloads[workload].ref.kind
+        claims = tuple([storage.number(info.namespace, name) for name in claim_names(info)])
+        services = [(each, {"matchLabels": each["spec"]["selector"]}) for each in group.services]
+        former = [(each, self._inventory.old_selectors.get(ref_of(each))) for each in group.services]
+        volumes = [each for each in pod["spec"].get("volumes") or () if "ephemeral" not in each]
+        spec = {name: each for name, each in pod["spec"].items() if name not in LEFT_OUT} | {"volumes": volumes}
+        return Template(
+            pod=pod | {"spec": spec},
+            body=body,
+            workload=workload,
+            source=source,
+            owner=owner,
+            revision=self._sources[source][1] if source else 0,
+            name=body["metadata"].get("name", ""),
+            node_name=info.node_name,
+            final=COMPLETED if kind == "Job" else _final_phase(info),
+            waits_to_be_available=bool(owner and owner["spec"].get("minReadySeconds")),
+            is_daemon=kind == "DaemonSet",
+            claims=claims,
+            services=_selecting(services, info),
+            former_services=_selecting([(each, {"matchLabels": labels} if labels else None) for each, labels in former], info),
+            budgets=_selecting([(each, each["spec"].get("selector")) for each in group.budgets], info),
+            rejection=next(filter(None, [storage.claims[each].rejection for each in claims]), ""),
+        )
+
+
+def source_of(value: Json) -> str:
+    """The digest in an abridged template, or in a pod that was made of one."""
+    return str(value["spec"]["containers"][0]["name"])
+
+
+def for_node(spec: Json, node: str) -> Json:
+    """The specification of a pod of a DaemonSet, for another node."""
+    terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]
+    node_affinity = spec["affinity"]["nodeAffinity"] | {REQUIRED: {"nodeSelectorTerms": terms}}
+    return spec | {"affinity": spec["affinity"] | {"nodeAffinity": node_affinity}}
+
+
+def _selecting(selectors: list[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
+    return tuple(
+        [
+            number
+            for number, (value, selector) in enumerate(selectors)
+            if value["metadata"]["namespace"] == pod.namespace and selector_of(selector).matches(pod.labels)
+        ]
+    )
+
+
+def _final_phase(pod: PodInfo) -> int:
+    behaviours = [behaviour(each["image"]) for each in pod.spec["containers"]]
+    if not all(each.starts for each in behaviours):
+        return STARTING
+    return AVAILABLE if all(each.is_ready for each in behaviours) and NEVER_READY not in pod.annotations else UNREADY
+
+
+def _status(phase: int, node: str) -> Json:
+    since = timestamp(NOW) if phase == READY else LONG_AGO
+    conditions = [{"type": "Ready", "status": str(phase in (READY, AVAILABLE)), "lastTransitionTime": since}]
+    if phase == PREEMPTED:
+        conditions.append({"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler"})
+    status: Json = {"phase": "Pending" if phase <= STARTING else "Succeeded" if phase == COMPLETED else "Running"}
+    if phase == NOMINATED:
+        status["nominatedNodeName"] = node
+    if phase >= STARTING:
+        status["startTime"] = LONG_AGO
+    return status | {"conditions": conditions}

@@ -1,0 +1,194 @@
+"""The nodes as a group sees them, and their symmetry.
+
+Nodes of a zone that nothing in the group tells apart are a block, and zones of equal blocks are alike. States that differ only in
+which node of a block, or which of such zones, holds what, have the same canonical form.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, Room
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    CORDONED,
+    DEAD,
+    DRAINING,
+    UNREACHABLE,
+    UP,
+    UPGRADING,
+    Memo,
+    State,
+)
+from kubeproof.impl.controllers.node_taints import PREFIX
+from kubeproof.impl.scheduler.framework import ObjectInfo
+from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
+
+AS_SEEN = {UP: UP, DEAD: UP, DRAINING: CORDONED, UPGRADING: CORDONED, CORDONED: CORDONED, UNREACHABLE: UNREACHABLE}
+"""What the Node shows of each phase."""
+TAINTS = {
+    UP: (),
+    CORDONED: (("unschedulable", "NoSchedule"),),
+    UNREACHABLE: (("unreachable", "NoSchedule"), ("unreachable", "NoExecute")),
+}
+
+
+class Likeness(NamedTuple):
+    """What tells nodes apart for a group."""
+
+    words: Collection[str] | None
+    """All keys and values in its rules about nodes. None: every node is different."""
+    has_zones: bool = True
+    """Whether it matters which nodes share a zone."""
+    depth: int = 0
+    """Nodes that have room for so many of its pods are equal in room."""
+    is_merged: bool = False
+    """Whether each block is to become one node without a limit of room."""
+
+
+class Topology:
+    """Nodes are numbered zone by zone, and block by block."""
+
+    def __init__(self, nodes: Sequence[Json], room: Room, likeness: Likeness) -> None:
+        self._room, self._likeness = room, likeness
+        self._is_hostname_unique = len({each["metadata"]["labels"][HOSTNAME] for each in nodes}) == len(nodes)
+        keyed = [(self._zone(each), self._kind(each, number), number) for number, each in enumerate(nodes)]
+        self.nodes: list[Json] = []
+        self.members: list[list[str]] = []
+        """The names of the nodes of each block."""
+        self.block_of: list[int] = []
+        self.zone_of: list[int] = []
+        self.zones = sorted({zone for zone, _, _ in keyed})
+        self.number: dict[str, int] = {}
+        shapes: dict[str, list[tuple[str, int]]] = {zone: [] for zone in self.zones}
+        for (zone, kind), keys in groupby(sorted(keyed), lambda key: key[:2]):
+            block = [nodes[number] for _, _, number in keys]
+            shapes[zone].append((kind, self._add(block, self.zones.index(zone))))
+        self.names = [each["metadata"]["name"] for each in self.nodes]
+        self._blocks = [span for span in _spans(self.block_of) if span.stop - span.start > 1]
+        self._alike = self._alike_zones(shapes)
+        self.twins = self._twins()
+        """For each block those with which it may change places, itself included."""
+        self.infos: Memo[tuple[int, int], ObjectInfo] = Memo(self._info)
+        """The Node by its number and its phase."""
+        self.limited = [self._differ_in_room(twins) for twins in self.twins]
+        """For each block whether its nodes are equal only as long as none holds more than `depth` pods."""
+        self.depth = likeness.depth
+
+    def sorted_in_blocks(self, values: Sequence[int]) -> list[int]:
+        """A value for each node, sorted within each block."""
+        ordered = [*values]
+        for span in self._blocks:
+            ordered[span] = sorted(ordered[span])
+        return ordered
+
+    def canonical(self, state: State) -> State:
+        """The one state that stands for all that are symmetric to this one."""
+        if not self._blocks and not self._alike:
+            return state
+        nodes, zones = self.sorted_in_blocks(state.nodes), [*state.zones]
+        for alike in self._alike:
+            contents = sorted([(nodes[span], zones[zone]) for zone, span in alike])
+            for (zone, span), (hosts, claims) in zip(alike, contents, strict=True):
+                nodes[span], zones[zone] = hosts, claims
+        return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
+
+    def distinct(self, state: State) -> list[int]:
+        """Of the nodes of a block that hold the same, the first."""
+        last = len(state.nodes) - 1
+        first = dict(zip(zip(self.block_of[::-1], state.nodes[::-1], strict=True), range(last, -1, -1), strict=True))
+        return sorted(first.values())
+
+    def _add(self, block: list[Json], zone: int) -> int:
+        names = [each["metadata"]["name"] for each in block]
+        kept = block[:1] if self._likeness.is_merged else block
+        self.number |= {name: len(self.nodes) + min(index, len(kept) - 1) for index, name in enumerate(names)}
+        self.nodes += kept
+        self.block_of += [len(self.members)] * len(kept)
+        self.zone_of += [zone] * len(kept)
+        self.members.append(names)
+        return len(kept)
+
+    def _zone(self, node: Json) -> str:
+        return str(node["metadata"]["labels"].get(ZONE, "")) if self._likeness.has_zones else ""
+
+    def _kind(self, node: Json, number: int) -> str:
+        """Equal for nodes of a zone that the group cannot tell apart."""
+        words, name, labels = self._likeness.words, node["metadata"]["name"], node["metadata"]["labels"]
+        if words is None or name in words or labels[HOSTNAME] in words or not self._is_hostname_unique or {"Gt", "Lt"} & {*words}:
+            return f"{number:09}"
+        relevant = {key: value for key, value in labels.items() if key in words and key not in (HOSTNAME, ZONE)}
+        taints = sorted([(each["key"], each.get("value", ""), each["effect"]) for each in node["spec"].get("taints") or ()])
+        condition = [bool(node["spec"].get("unschedulable")), is_down(node), node["status"].get("declaredFeatures")]
+        return json.dumps([relevant, taints, condition, self._size(name)], sort_keys=True)
+
+    def _size(self, name: str) -> object:
+        slots = self._room.slots(name)
+        if self._likeness.is_merged or slots >= self._likeness.depth:
+            return None
+        return slots if self._room.has_equal_requests else self._free(name)
+
+    def _free(self, name: str) -> list[int]:
+        return [self._room.free[name].get(resource, 0) for resource, _ in self._room.own_request]
+
+    def _differ_in_room(self, blocks: Sequence[int]) -> bool:
+        names = [name for block in blocks for name in self.members[block]]
+        if self._likeness.is_merged or self._size(names[0]) is not None:
+            return False
+        return len({tuple(self._free(each)) for each in names}) > 1
+
+    def _alike_zones(self, shapes: dict[str, list[tuple[str, int]]]) -> list[list[tuple[int, slice]]]:
+        words = self._likeness.words
+        classes: dict[object, list[tuple[int, slice]]] = {}
+        for number, (zone, span) in enumerate(zip(self.zones, _spans(self.zone_of), strict=True)):
+            is_named = words is None or not zone or zone in words
+            classes.setdefault(zone if is_named else tuple(shapes[zone]), []).append((number, span))
+        return [each for each in classes.values() if len(each) > 1]
+
+    def _twins(self) -> list[list[int]]:
+        twins = [[block] for block in range(len(self.members))]
+        for alike in self._alike:
+            for blocks in zip(*[sorted({*self.block_of[span]}) for _, span in alike], strict=True):
+                for block in blocks:
+                    twins[block] = [*blocks]
+        return twins
+
+    def _info(self, key: tuple[int, int]) -> ObjectInfo:
+        number, phase = key
+        node, seen = self.nodes[number], AS_SEEN[phase]
+        taints = [*(node["spec"].get("taints") or ()), *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[seen]]]
+        spec = {"taints": taints, "unschedulable": seen == CORDONED or bool(node["spec"].get("unschedulable"))}
+        free = {
+            name: f"{max(0, each)}m" if name == "cpu" else str(max(0, each))
+            for name, each in self._room.free[self.names[number]].items()
+        }
+        return ObjectInfo(node | {"kind": "Node", "spec": spec, "status": node["status"] | {"allocatable": free}})
+
+
+def is_down(node: Json) -> bool:
+    """Whether a node of a dump is not ready."""
+    return any(each["type"] == "Ready" and each["status"] != "True" for each in node["status"].get("conditions") or ())
+
+
+def words_in(value: Any) -> Iterator[str]:
+    """All keys and strings of a JSON value."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict):
+        yield from value
+        yield from words_in([*value.values()])
+    elif isinstance(value, list):
+        for each in value:
+            yield from words_in(each)
+
+
+def _spans(values: Sequence[int]) -> Iterator[slice]:
+    """The runs of equal values."""
+    start = 0
+    for _, run in groupby(values):
+        stop = start + len([*run])
+        yield slice(start, stop)
+        start = stop

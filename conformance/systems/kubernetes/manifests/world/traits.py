@@ -1,0 +1,177 @@
+"""The traits of a group that decide which reductions are safe for it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, Room
+from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, Stage
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
+from kubeproof.impl.controllers.daemon_pods import REQUIRED
+from kubeproof.impl.controllers.node_taints import taints_of
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
+from kubeproof.impl.scheduler.plugins.claims import claim_names
+from kubeproof.impl.scheduler.plugins.node_ports import host_ports
+from kubeproof.impl.scheduler.plugins.node_selectors import node_affinity
+from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME, constraints_of
+
+ABOUT_PLACES = re.compile(r"(?i)node|topology|[\"']no[\"']")
+"""An invariant that has none of these words cannot tell nodes apart. `no` is short for nodes."""
+
+
+class Reductions(NamedTuple):
+    """What the search may use. Tests switch each off, and compare."""
+
+    groups: bool = True
+    """Independent workloads are explored apart."""
+    symmetry: bool = True
+    """Equal nodes and zones are not told apart."""
+    merging: bool = True
+    """Where no hard rule is about single nodes, equal ones are first explored as one."""
+    order: bool = True
+    """A step whose moment cannot matter is taken at once."""
+    termination: bool = True
+    """A deleted pod that nothing reads is gone at once."""
+
+
+ALL = Reductions()
+
+
+class Traits:
+    """What the pods of a group ask for, in any version."""
+
+    def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], room: Room) -> None:
+        self._inventory, self._group, self._stages, self._room = inventory, group, stages, room
+        self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
+        self._kinds = {each.ref.kind for each in group.workloads}
+        self._events = {each for stage in stages for each in stage.events}
+        self._claims = sorted({number for workload in group.workloads for number in claims_of(inventory, workload)})
+        self._invariants = inventory.problem.invariants
+        self.preempts = len({pod.priority for pod in self._pods}) > 1
+        self.peak = sum(each.peak(stages) for each in group.workloads)
+        self._names_nodes = any(
+            pod.node_name
+            for each in group.workloads
+            if not (each.ref.kind == "Pod" and each.pods)
+            for pod in inventory.samples[each]
+        )
+        self._has_expiring_taints = any(taints_of(node, "NoExecute") or is_down(node) for node in inventory.nodes)
+        self._hard_keys = {key for pod in self._pods for key in _hard_topology_keys(pod)}
+        self.relates_pods = bool(self._hard_keys)
+        """Whether a hard rule counts other pods."""
+        self._excludes_on_node = any(host_ports(pod) or _has_disks(pod) for pod in self._pods)
+
+    def words(self, *, is_hard_only: bool) -> set[str] | None:
+        """The keys and values by which the group may tell nodes apart, or None if it may do so by anything."""
+        if any(not each.text or ABOUT_PLACES.search(each.text) for each in self._invariants):
+            return None
+        rules: list[object] = [[*_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
+        rules += [pod.node_name for pod in self._pods if self._names_nodes]
+        storage = self._inventory.storage
+        for claim in [storage.claims[number] for number in self._claims]:
+            volume = storage.volumes.get(claim.object["spec"].get("volumeName", ""))
+            for each in [volume] if volume else storage.free_volumes(claim):
+                labels = each["metadata"].get("labels") or {}
+                rules += [
+                    each["spec"].get("nodeAffinity"),
+                    labels,
+                    [part for text in labels.values() for part in text.split("__")],
+                ]
+            rules.append(storage.classes.get(storage_class(claim.object), {}).get("allowedTopologies"))
+        return {*words_in(rules)}
+
+    def has_zones(self, words: set[str] | None, *, is_scored: bool) -> bool:
+        """Whether it matters which nodes share a zone. Scores spread all pods but those of DaemonSets over zones."""
+        is_spread = is_scored and self._kinds != {"DaemonSet"}
+        return words is None or ZONE in words or is_spread or bool(self._claims) or "zone_loss" in self._events
+
+    def reads_terminating(self, *, is_hard_only: bool) -> bool:
+        """Whether anything but room can depend on a pod of a ReplicaSet that is being deleted."""
+        affinities = [affinity_of(pod) for pod in self._pods]
+        has_affinity = any(each.required or each.required_anti or (each.preferred and not is_hard_only) for each in affinities)
+        recreates = any(
+            each["spec"].get("strategy", {}).get("type") == "Recreate" for one in self._group.workloads for each in one.versions
+        )
+        is_counted = bool(self._group.limited or self._invariants or "failover" in self._events)
+        return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
+
+    @property
+    def terminating_takes_room(self) -> bool:
+        """Whether a terminating pod may keep another one off a usable node."""
+        is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
+        return is_replaced and (self._room.has_rivals or any(self._room.slots(name) < self.peak for name in self._room.free))
+
+    @property
+    def can_merge(self) -> bool:
+        """Whether nothing but room and scores depends on which of two equal nodes a pod has."""
+        is_placed_freely = not (self._excludes_on_node or self._claims or self._names_nodes or HOSTNAME in self._hard_keys)
+        is_quiet = not (self._events & {*FAULTS, "failover"} or self._has_expiring_taints or self.preempts)
+        words = self.words(is_hard_only=True)
+        return is_placed_freely and is_quiet and not self._kinds & {"DaemonSet", "Pod"} and words is not None
+
+    def creates_at_once(self, stage: Stage) -> bool:
+        """Whether the moment at which a ReplicaSet creates a pod cannot matter: the pod may just as well stay pending.
+
+        Only quotas count pending pods, and budgets that add up the replicas of several workloads.
+        """
+        shares_budget = len(self._group.workloads) > 1 and self._group.budgets and (self.preempts or {*stage.events} & {*FAULTS})
+        return self._is_unobserved(stage) and not self._group.limited and not shares_budget
+
+    def is_calm(self, stage: Stage) -> bool:
+        """Whether pods only come, apart from those that one fault takes away.
+
+        Then a pod that becomes ready, and a controller that creates one, only let steps follow that could wait anyway.
+        """
+        is_settled = not any(len({*_revisions(each.pods)}) > 1 for each in self._group.workloads)
+        if not stage.events:
+            is_simple = not any(each.pods for each in self._group.workloads)
+        else:
+            faults = ("node_loss", "zone_loss", *["drain"] * (len(self._group.workloads) == 1))
+            is_simple = len(stage.events) == 1 and stage.events[0] in faults and not any(each.versions for each in self._stages)
+        shares_claims = any(claim_names(pod) for pod in self._pods)
+        is_free = not (self.preempts or shares_claims or self._names_nodes or self._has_expiring_taints)
+        return is_settled and is_simple and is_free and self._is_unobserved(stage)
+
+    def binds_at_once(self, stage: Stage, *, is_merged: bool) -> bool:
+        """Whether no pod can influence where another one goes, and its place matters to nothing else."""
+        if not self._is_unobserved(stage) or self._hard_keys:
+            return False
+        is_lone_daemon = self._kinds == {"DaemonSet"} and len(self._group.workloads) == 1 and not self._claims
+        is_undisturbed = not ({*stage.events} & {*FAULTS} or self._has_expiring_taints or self.preempts or self._group.limited)
+        return is_merged or (is_lone_daemon and is_undisturbed)
+
+    def _is_unobserved(self, stage: Stage) -> bool:
+        """Invariants see every state but those of the installation, and a failover may come between any two steps."""
+        return not stage.events or not (self._invariants or "failover" in stage.events)
+
+
+def _revisions(pods: tuple[Json, ...]) -> Iterator[object]:
+    for pod in pods:
+        labels = pod["metadata"].get("labels") or {}
+        yield labels.get("pod-template-hash"), labels.get("controller-revision-hash")
+
+
+def _has_disks(pod: PodInfo) -> bool:
+    return any(kind in volume for volume in pod.spec.get("volumes") or () for kind in DISKS)
+
+
+def _hard_topology_keys(pod: PodInfo) -> Iterator[str]:
+    affinity = affinity_of(pod)
+    yield from [term.key for term in (*affinity.required, *affinity.required_anti)]
+    yield from [each.key for each in constraints_of(pod, "DoNotSchedule")]
+
+
+def _node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
+    yield pod.spec.get("nodeSelector")
+    yield [*_hard_topology_keys(pod)]
+    yield node_affinity(pod).get(REQUIRED) if is_hard_only else node_affinity(pod)
+    if not is_hard_only:
+        yield [term.key for term, _ in affinity_of(pod).preferred]
+        yield [each.key for each in constraints_of(pod, "ScheduleAnyway")]
