@@ -1,0 +1,190 @@
+"""An operator for tests, with nothing but the standard library. Each Widget gets the ConfigMaps NAME-1 to NAME-SIZE.
+
+Its arguments switch on features and planted bugs:
+
+    elect            takes a Lease first
+    any-version      lists with resourceVersion=0
+    port=N           listens on a port
+    flock=FILE       exits if another process has locked the file
+    webhook=N        serves a webhook that reads from the cluster, and labels each Widget
+    tick             has a thread that wakes every 5 ms
+    compute          computes for a while before each write
+    first-only       bug: takes the first ConfigMap as proof of all
+    counts           bug: counts ConfigMaps in its cache, and has their names generated
+    invents          as counts, but invents the names itself
+    edges            bug: removes ConfigMaps only when it sees the deletion of their Widget
+    sweeps           bug: deletes the ConfigMaps of a Widget that is not in its cache, by name
+    panics           bug: exits at an error response
+    repairs          updates a ConfigMap that exists already, which needs a further verb
+    restless[=S]     bug: counts its passes in the Widget, each after S seconds
+    heartbeat        writes the time into the Widget, again and again
+"""
+
+import base64
+import fcntl
+import http.client
+import json
+import os
+import re
+import socket
+import ssl
+import sys
+import threading
+import time
+
+OPTIONS = dict([*each.split("=", 1), ""][:2] for each in sys.argv[1:])
+WIDGETS = "/apis/demo.example/v1/namespaces/default/widgets"
+MAPS = "/api/v1/namespaces/default/configmaps"
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+
+with open(os.environ["KUBECONFIG"]) as file:
+    CONFIG = dict(re.findall(r"(\S+): (\S+)", file.read()))
+TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+TLS.load_verify_locations(cadata=base64.b64decode(CONFIG["certificate-authority-data"]).decode())
+caches, gone, changed, local = {}, [], threading.Event(), threading.local()
+
+
+def send(method, path, body=None):
+    if not hasattr(local, "connection"):
+        local.connection = http.client.HTTPSConnection(CONFIG["server"].removeprefix("https://"), context=TLS)
+    media_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+    headers = {"Authorization": f"Bearer {CONFIG['token']}", "Content-Type": media_type}
+    local.connection.request(method, path, body and json.dumps(body).encode(), headers)
+    return local.connection.getresponse()
+
+
+def call(method, path, body=None):
+    if "compute" in OPTIONS and method != "GET":
+        end = time.thread_time() + 0.3
+        while time.thread_time() < end:
+            pass
+    response = send(method, path, body)
+    value = json.load(response)
+    if response.status >= 500 or response.status == 403:
+        print(f"{method} failed: {value['message']}")
+        if "panics" in OPTIONS:
+            os._exit(7)
+        raise ConnectionError
+    return response.status, value
+
+
+def inform(path):
+    query = "?resourceVersion=0" if "any-version" in OPTIONS else ""
+    while True:
+        found = call("GET", path + query)[1]
+        caches[path], query = {each["metadata"]["name"]: each for each in found["items"]}, ""
+        changed.set()
+        for line in send("GET", f"{path}?watch=1&resourceVersion={found['metadata']['resourceVersion']}"):
+            event = json.loads(line)
+            name = event["object"]["metadata"].get("name")
+            if event["type"] == "DELETED":
+                caches[path].pop(name, None)
+                gone.extend([name] if path == WIDGETS else [])
+            elif event["type"] != "ERROR":
+                caches[path][name] = event["object"]
+            changed.set()
+
+
+def children(name=None):
+    labelled = [(each["metadata"].get("labels", {}).get("widget"), key) for key, each in [*caches[MAPS].items()]]
+    return [(owner, key) for owner, key in labelled if owner and name in (None, owner)]
+
+
+def reconcile(widget):
+    name, size = widget["metadata"]["name"], widget["spec"]["size"]
+    metadata = {"labels": {"widget": name}}
+    if not {"edges", "sweeps"} & OPTIONS.keys():
+        owner = {"apiVersion": "demo.example/v1", "kind": "Widget", "name": name, "uid": widget["metadata"]["uid"]}
+        metadata["ownerReferences"] = [owner]
+    if "first-only" in OPTIONS and children(name):
+        return
+    if {"counts", "invents"} & OPTIONS.keys():
+        for _ in range(len(children(name)), size):
+            named = {"generateName": f"{name}-"} if "counts" in OPTIONS else {"name": os.urandom(4).hex()}
+            call("POST", MAPS, {"metadata": metadata | named})
+        return
+    for child in (f"{name}-{number}" for number in range(1, size + 1)):
+        value = {"metadata": metadata | {"name": child}}
+        if child not in caches[MAPS] and call("POST", MAPS, value)[0] == 409 and "repairs" in OPTIONS:
+            call("PUT", f"{MAPS}/{child}", value)
+    if "restless" in OPTIONS:
+        time.sleep(float(OPTIONS["restless"] or 0))
+        call("PATCH", f"{WIDGETS}/{name}", {"status": {"passes": widget.get("status", {}).get("passes", 0) + 1}})
+    if "heartbeat" in OPTIONS:
+        call("PATCH", f"{WIDGETS}/{name}", {"status": {"seen": time.strftime("%Y-%m-%dT%H:%M:%SZ")}})
+
+
+def work():
+    for widget in [*caches[WIDGETS].values()]:
+        reconcile(widget)
+    while gone and "edges" in OPTIONS:
+        for _, child in children(gone.pop()):
+            call("DELETE", f"{MAPS}/{child}")
+    for owner, child in children() if "sweeps" in OPTIONS else ():
+        if owner not in caches[WIDGETS]:
+            call("DELETE", f"{MAPS}/{child}")
+
+
+def elect():
+    lease = {"metadata": {"name": "widgets"}, "spec": {"holderIdentity": os.environ["HOSTNAME"]}}
+    while call("POST", LEASES, lease)[0] == 409:
+        found = call("GET", f"{LEASES}/widgets")[1]
+        if (
+            not found["spec"].get("holderIdentity")
+            and call("PUT", f"{LEASES}/widgets", found | {"spec": lease["spec"]})[0] == 200
+        ):
+            return
+        time.sleep(2)
+
+
+def serve_webhook(listener):
+    folder = os.path.join(os.environ["TMPDIR"], "k8s-webhook-server", "serving-certs")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
+    while True:
+        with tls.wrap_socket(listener.accept()[0], server_side=True) as connection, connection.makefile("rb") as reader:
+            reader.readline()
+            review = json.loads(reader.read(int(http.client.parse_headers(reader)["Content-Length"])))
+            label = call("GET", "/api/v1/namespaces/default")[1]["status"]["phase"]
+            patch = json.dumps([{"op": "add", "path": "/metadata/labels", "value": {"namespace": label}}]).encode()
+            result = {"uid": review["request"]["uid"], "allowed": True, "patchType": "JSONPatch"}
+            body = json.dumps(review | {"request": None, "response": result | {"patch": base64.b64encode(patch).decode()}})
+            head = f"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
+            connection.sendall((head + body).encode())
+
+
+def tick():
+    while True:
+        time.sleep(0.005)
+
+
+def start(function, *arguments):
+    threading.Thread(target=function, args=arguments, daemon=True).start()
+
+
+def main():
+    print("starting")
+    kept = [socket.create_server(("127.0.0.1", int(OPTIONS["port"])))] if "port" in OPTIONS else []
+    if "flock" in OPTIONS:
+        kept.append(os.open(OPTIONS["flock"], os.O_CREAT))
+        fcntl.flock(kept[-1], fcntl.LOCK_EX | fcntl.LOCK_NB)
+    if "webhook" in OPTIONS:
+        start(serve_webhook, socket.create_server(("127.0.0.1", int(OPTIONS["webhook"]))))
+    if "tick" in OPTIONS:
+        start(tick)
+    if "elect" in OPTIONS:
+        elect()
+    start(inform, WIDGETS)
+    start(inform, MAPS)
+    while True:
+        changed.wait(0.1 if "heartbeat" in OPTIONS else None)
+        changed.clear()
+        try:
+            if len(caches) == 2:
+                work()
+        except ConnectionError:
+            time.sleep(0.01)
+            changed.set()
+
+
+main()

@@ -1,0 +1,189 @@
+"""Tests without faults: the same writes in each run, the steps, rest, RBAC and webhooks."""
+
+from __future__ import annotations
+
+import pickle
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.operators.harness import idleness, lock_step, play
+from kubeproof.conformance.operators.harness.activity import SamplingProbe
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
+from kubeproof.conformance.operators.harness.record import Denied, Key, Record
+from kubeproof.conformance.operators.harness.runner import Harness
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.tests.conformance.operators.harness.widgets import (
+    COMMAND,
+    CREATE,
+    DELETE,
+    GROW,
+    STARTUP,
+    WIDGETS,
+    Counts,
+    at,
+    maps,
+    operator,
+    run,
+)
+
+RBAC = "rbac.authorization.k8s.io"
+LABELS = {"app": "web"}
+CONTAINER = {"name": "web", "image": "web", "readinessProbe": {"tcpSocket": {"port": 80}, "initialDelaySeconds": 100}}
+DEPLOYMENT = {
+    "apiVersion": "apps/v1",
+    "kind": "Deployment",
+    "metadata": {"name": "web"},
+    "spec": {
+        "selector": {"matchLabels": LABELS},
+        "template": {"metadata": {"labels": LABELS}, "spec": {"containers": [CONTAINER]}},
+    },
+}
+SERVICE = {
+    "apiVersion": "v1",
+    "kind": "Service",
+    "metadata": {"name": "web"},
+    "spec": {"selector": LABELS, "ports": [{"port": 80}]},
+}
+HOOK = {
+    "name": "widgets.demo.example",
+    "admissionReviewVersions": ["v1"],
+    "sideEffects": "None",
+    "clientConfig": {"service": {"namespace": "default", "name": "hooks"}, "caBundle": "Cg=="},
+    "rules": [{"apiGroups": ["demo.example"], "apiVersions": ["*"], "resources": ["widgets"], "operations": ["CREATE"]}],
+}
+WEBHOOKS = {
+    "apiVersion": "admissionregistration.k8s.io/v1",
+    "kind": "MutatingWebhookConfiguration",
+    "metadata": {"name": "widgets"},
+    "webhooks": [HOOK],
+}
+
+
+def history(record: Record) -> list[tuple[int, str, str, str]]:
+    return [(each.step, each.actor.rpartition("/")[2], each.verb, each.key.name) for each in record.writes]
+
+
+def pods(state: Any) -> list[Any]:
+    return [value for key, value in state.items() if key.resource == "pods"]
+
+
+def test_writes_have_their_actors() -> None:
+    record = run(operator(steps=[CREATE, GROW._replace(verb="apply"), DELETE]), startup=frozenset())
+    assert history(record) == [
+        (1, "user", "create", "a"),
+        (1, "operator", "create", "a-1"),
+        (1, "operator", "create", "a-2"),
+        (2, "user", "apply", "a"),
+        (2, "operator", "create", "a-3"),
+        (3, "user", "delete", "a"),
+        *[(3, "generic-garbage-collector", "delete", f"a-{number}") for number in (1, 2, 3)],
+    ]
+    assert [len(each or ()) for each in record.states] == [0, 3, 4, 0]
+    assert (record.startup >= STARTUP, record.elects_leader) == (True, False)
+    assert [each.text for each in record.timeline if each.kind == "log"] == ["starting"]
+    assert pickle.loads(pickle.dumps(record)) == record
+
+
+@pytest.mark.parametrize("wrapper", [(), ("sh", "-c", '"$@"; echo ended', "sh")], ids=["alone", "child of a shell"])
+def test_an_operator_that_computes_is_not_at_rest(wrapper: tuple[str, ...]) -> None:
+    record = run(operator(command=(*wrapper, *COMMAND, "compute", "tick")), judge=Counts([2]), patience_s=0)
+    assert record.ending.reason == "completed"
+
+
+def test_without_the_states_of_threads(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(idleness, "probe", SamplingProbe)
+    record = run(operator(), at("kill-after", "a-1"), judge=Counts([2]), patience_s=5)
+    assert (record.ending.reason, record.reached) == ("completed", (2,))
+
+
+@pytest.mark.slow
+def test_heartbeats_are_neither_unrest_nor_points() -> None:
+    record = run(operator("heartbeat"), patience_s=1.2)
+    patches = [each.point is not None for each in record.writes if each.verb == "patch"]
+    assert record.ending.reason == "completed"
+    assert (patches[:2], any(patches[1:])) == ([True, False], False)
+
+
+def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(lock_step, "WRITES_MAX", 50)
+    ending = run(operator("restless")).ending
+    assert ending.reason == "no-convergence"
+    assert f"has made 50 writes, the last: patch {WIDGETS} default/a; its last output: starting" in ending.message
+
+
+@pytest.mark.slow
+def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(play, "RESTLESS_S", 0)
+    ending = run(operator("restless=0.2"), patience_s=0.3).ending
+    assert (ending.reason, "objects still change" in ending.message) == ("no-convergence", True)
+
+
+def test_orders_of_controllers_differ() -> None:
+    with Harness(operator(steps=[Step("create", SERVICE)])) as harness:
+        forward, reverse = (
+            harness.run(OperatorTest(order=each, startup=STARTUP), Counts([0])) for each in ("forward", "reverse")
+        )
+    actors = [[each.actor for each in record.writes[1:]] for record in (forward, reverse)]
+    assert (len(actors[0]), actors[0]) == (2, actors[1][::-1])
+
+
+def test_lost_pods_and_nodes_are_replaced() -> None:
+    selection = {"metadata": {"labels": LABELS}}
+    steps = [Step("create", DEPLOYMENT), Step("lose-pod", selection), Step("lose-node", selection | {"kind": "Pod"})]
+    record = run(operator(steps=steps), judge=Counts([0, 0, 0]))
+    (first,), (second,), (third,) = map(pods, record.states[1:])
+    assert len({each["metadata"]["uid"] for each in (first, second, third)}) == 3
+    assert all(each["status"]["containerStatuses"][0]["ready"] for each in (first, second, third))
+    assert (record.states[3] or {})[Key("nodes", "", second["spec"]["nodeName"])] is None
+
+
+@pytest.mark.parametrize(
+    ("step", "problem"),
+    [
+        (GROW, '(patch Widget a) was rejected: widgets.demo.example "a" not found'),
+        (Step("create", SERVICE | {"kind": "Servise"}), "the cluster has no kind Servise in v1"),
+        (Step("create", SERVICE | {"spek": {}}), 'unknown field "spek"'),
+        (Step("lose-pod", {"metadata": {"name": "a"}}), "the namespace default has no such pod"),
+        (Step("lose-node", {"metadata": {"name": "a"}}), "the nodes are node-1, node-2, node-3"),
+    ],
+)
+@pytest.mark.slow
+def test_a_rejected_step(step: Step, problem: str) -> None:
+    ending = run(operator(steps=[step]), judge=Counts([0])).ending
+    assert (ending.reason, problem in ending.message) == ("step-rejected", True), ending.message
+
+
+def test_a_verb_that_only_the_recovery_needs_is_denied() -> None:
+    rules = [{"apiGroups": ["", "demo.example"], "resources": ["configmaps", "widgets"], "verbs": ["list", "watch", "create"]}]
+    named = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "own"}}
+    subject = {"kind": "ServiceAccount", "namespace": "default", "name": "own"}
+    setup = [
+        named | {"apiVersion": "v1", "kind": "ServiceAccount"},
+        named | {"kind": "Role", "rules": rules},
+        named | {"kind": "RoleBinding", "subjects": [subject], "roleRef": {"apiGroup": RBAC, "kind": "Role", "name": "own"}},
+    ]
+    with Harness(operator("repairs", steps=[CREATE, GROW], setup=setup, service_account="default/own")) as harness:
+        plain = harness.run(OperatorTest(startup=STARTUP), Counts([2, 3]))
+        held = harness.run(OperatorTest((Fault("hold", 1, resource="configmaps", span=2),), startup=STARTUP), Counts([2, 3]))
+    assert (plain.ending.reason, plain.denied) == ("completed", ())
+    assert held.denied == (Denied("update", "", "configmaps", "default"),)
+
+
+def test_an_unknown_service_account() -> None:
+    with pytest.raises(InvalidInput, match="expected NAMESPACE/NAME of a ServiceAccount in the setup"):
+        Harness(operator(service_account="own"))
+
+
+@pytest.mark.parametrize("faults", [(), (Fault("down", 1),)], ids=["up", "down"])
+def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
+    record = run(operator("webhook={webhook_port}", setup=[WEBHOOKS]), *faults, judge=Counts([2]))
+    widget = (record.states[1] or {})[Key(WIDGETS, "default", "a")] or {}
+    assert (record.webhook_calls, widget["metadata"]["labels"], record.fixed_ports) == (1, {"namespace": "Active"}, ())
+    assert any("connection refused" in each.text for each in record.timeline) == bool(faults)
+
+
+def test_a_webhook_that_it_does_not_serve_is_named() -> None:
+    record = run(operator(setup=[WEBHOOKS]), judge=Counts([2]))
+    assert (maps(record.states[1]), record.webhook_calls) == (["a-1", "a-2"], 0)
+    assert any('"widgets.demo.example" was not called' in each for each in record.warnings)
