@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope
 
 GLANCE = 100_000
 """The effort of a first search, after which random walks get their turn."""
+MERGED_MIN = 4 * GLANCE
 
 
 @dataclass(frozen=True)
@@ -128,7 +129,7 @@ class _Examiner:
             search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth))
             self._searches.append(search)
             try:
-                self._run(search, walks=mode != "merged")
+                self._run(search, mode)
             except NeedsDepth:
                 self._depth *= 2
             else:
@@ -137,13 +138,18 @@ class _Examiner:
                 is_real = mode == "alone" or (mode == "widened" and not search.world.crowding.doubts.is_crowded)
                 self._real = search if is_real else None
 
-    def _run(self, search: Search, *, walks: bool) -> None:
+    def _run(self, search: Search, mode: Mode) -> None:
+        if mode == "merged":  # It is far cheaper than the others, and mostly makes them needless.
+            with suppress(Exhausted):
+                self._effort.allow(max(self._units, MERGED_MIN))
+                search.breadth_first(None)
+            return
         for units in sorted({min(GLANCE, self._units), self._units}):
             with suppress(Exhausted):
                 self._effort.allow(units)
                 search.breadth_first(self._suspects)
             with suppress(Exhausted):
-                self._effort.allow(max(units // 8, min(GLANCE, units)) if walks else 0)
+                self._effort.allow(max(units // 8, min(GLANCE, units)))
                 search.walk(self._suspects)
 
     def _checked(self, outages: Collection[Ref]) -> frozenset[str]:

@@ -22,6 +22,7 @@ Finding = tuple[str, Ref | None]
 RESTLESS: Finding = "comes_to_rest", None
 Path = list[list[State]]
 """For each stage the canonical states from its first one on."""
+GOES_ON = 10
 WALK_STEPS = 40
 """A walk takes at most so many steps for each pod and node."""
 
@@ -136,7 +137,8 @@ class Search:
         for _, source in sorted(sources, key=lambda each: random.expovariate(speeds[each[0]])):
             if moves := [*source]:
                 self.world.effort.spend(len(moves))
-                return random.choice(moves)
+                most = max(len(each.state.agenda) for each in moves)  # An upgrade is to go on for more than a few nodes.
+                return random.choices(moves, [GOES_ON if len(each.state.agenda) == most else 1 for each in moves])[0]
         return None
 
     def _note(self, violations: Iterable[Violation], path: Path) -> None:

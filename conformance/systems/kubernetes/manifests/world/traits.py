@@ -133,7 +133,7 @@ class Traits:
         if not stage.events:
             is_simple = not any(each.pods for each in self._group.workloads)
         else:
-            faults = ("node_loss", "zone_loss", *["drain"] * (len(self._group.workloads) == 1))
+            faults = ("node_loss", "zone_loss", *["drain", "upgrade"] * (len(self._group.workloads) == 1))
             is_simple = len(stage.events) == 1 and stage.events[0] in faults and not any(each.versions for each in self._stages)
         shares_claims = any(claim_names(pod) for pod in self._pods)
         is_free = not (self.preempts or shares_claims or self._names_nodes or self._has_expiring_taints)
