@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Violation
@@ -50,17 +51,18 @@ def walk(
     keys: Sequence[str],
     name: str,
     subject: Ref | None,
+    limits: Limits | None = None,
 ) -> Counterexample | None:
     """Take recorded steps again, without a search and without symmetry. None if the named property does not fail then.
 
-    Raises Diverged.
+    Raises Diverged, InvalidInput and LimitReached.
     """
     cluster, members = Cluster(problem), {Ref(*each) for each in group}
     workloads = [each for each in cluster.inventory.workloads if each.ref in members]
     if not workloads or len(workloads) < len(members):
-        raise Diverged(0, keys[0] if keys else "")
+        raise InvalidInput("group", None, "expected workloads that are among the objects")
     scope = Scope(cluster, workloads, parse_event(event))
-    run = _Run(Search(World(scope, Effort(Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
+    run = _Run(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
     for index, key in enumerate(keys):
         while run.can_begin_next():
             run.begin_next()

@@ -178,9 +178,7 @@ class _Plan:
         notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
         counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
         states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
-        return Outcome(
-            event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons) if unknown - violated else (), states, seconds
-        )
+        return Outcome(event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds)
 
     def _judged(
         self, apart: dict[Task, Examination], together: Examination | None
