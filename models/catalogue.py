@@ -8,8 +8,9 @@ from kubeproof.models.logic.specification import Specification
 
 NAMES = (
     *("raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup", "election"),
-    *("api", "admission", "scheduling", "conditional_binding"),
-    *("replica_set", "rolling_update", "availability", "stateful_set", "ownership"),
+    *("api", "admission", "scheduling", "filters", "conditional_binding"),
+    *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
+    *("disruption", "volume_binding", "ownership"),
     *("nodes", "kubelets", "cloud", "control_plane"),
 )
 """The names, in the recommended reading order."""

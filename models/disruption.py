@@ -1,0 +1,191 @@
+"""A PodDisruptionBudget: evictions leave as many healthy pods as it needs.
+
+For any number of pods and API servers. Each needed pod, and each unit of `status.disruptionsAllowed`, is a place that a healthy
+pod keeps. An API server takes one allowance and lists the pod in `disruptedPods` by one compare-and-swap, and deletes the pod
+afterwards. The evicted pod need not be the one that kept the allowance: then that one takes over its place.
+
+Pods that fail by themselves are excused.
+"""
+
+from __future__ import annotations
+
+from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic.specification import Script, Steps
+
+
+class Pod(Element):
+    """A pod that the budget selects, by its UID."""
+
+
+class Place(Element):
+    """A pod that is needed, or one disruption that is allowed."""
+
+
+class Server(Element):
+    """An API server that serves one eviction."""
+
+
+disruption = Specification(
+    "disruption",
+    "Evictions leave as many healthy pods as a disruption budget needs.",
+    (Pod, Place, Server),
+    universes=({"pod": 2, "place": 2, "server": 2}, {"pod": 3, "place": 3, "server": 2}),
+)
+
+STATUS = "the controller observes which pods are healthy; a failure that it has not observed yet counts as one that comes later"
+
+needed = disruption.relation("needed", Place, rigid=True, says="there are desiredHealthy of them")
+allowance = disruption.relation("allowance", Place, says="there are disruptionsAllowed of them")
+healthy = disruption.relation("healthy", Pod)
+disrupted = disruption.relation("disrupted", Pod, says="it is listed in disruptedPods, or was deleted after that")
+keeps = disruption.relation("keeps", Pod, Place)
+excused = disruption.relation("excused", Place, says="its pod has failed by itself, or there was none yet")
+has_read = disruption.relation("has_read", Server, Place, says="the server has read a status with this allowance")
+is_current = disruption.relation("is_current", Server, says="the budget has not changed since the server has read it")
+
+disruption.init("pods", forall(Pod, Place, lambda p, x: ~healthy(p) & ~disrupted(p) & ~keeps(p, x)))
+disruption.init("budget", forall(Place, Server, lambda x, s: ~allowance(x) & excused(x) & ~is_current(s)))
+
+
+def counts(x: Place) -> Formula:
+    return (needed(x) | allowance(x)) & ~excused(x)
+
+
+def give(do: Action, p: Pod, x: Place) -> None:
+    """A healthy pod without a place keeps this one from now on."""
+    do.require(healthy(p), "is_healthy")
+    do.require(~disrupted(p), "is_not_disrupted")
+    do.require(forall(Place, lambda y: ~keeps(p, y)), "is_spare")
+    do.set(keeps, lambda q, y: ((y == x) & (q == p)) | ((y != x) & keeps(q, y)))
+    do.remove(excused, x)
+
+
+@disruption.action
+def become_healthy(do: Action, p: Pod) -> None:
+    """A pod becomes ready."""
+    do.add(healthy, p)
+
+
+@disruption.action
+def fail(do: Action, p: Pod) -> None:
+    """A pod fails, or is deleted without an eviction."""
+    do.remove(healthy, p)
+    do.remove(keeps, p, ANY)
+    do.set(excused, lambda x: excused(x) | keeps(p, x))
+
+
+@disruption.action
+def keep(do: Action, p: Pod, x: Place) -> None:
+    """Nothing happens, but a spare pod keeps a place from now on whose pod had failed."""
+    give(do, p, x)
+
+
+@disruption.action
+def allow(do: Action, p: Pod, x: Place) -> None:
+    """The controller counts a healthy pod beyond those that are needed, and allows one more disruption."""
+    do.require(~needed(x), "beyond_the_needed")
+    give(do, p, x)
+    do.add(allowance, x)
+    do.remove(is_current, ANY)
+
+
+@disruption.action
+def withdraw(do: Action, x: Place) -> None:
+    """The controller allows one disruption less."""
+    do.remove(allowance, x)
+    do.set(keeps, lambda p, y: keeps(p, y) & ((y != x) | needed(x)))
+    do.remove(is_current, ANY)
+
+
+@disruption.action
+def read(do: Action, s: Server) -> None:
+    """An API server reads the budget."""
+    do.set(has_read, lambda t, x: ((t == s) & allowance(x)) | ((t != s) & has_read(t, x)))
+    do.add(is_current, s)
+
+
+@disruption.action
+def evict(do: Action, s: Server, p: Pod, x: Place) -> None:
+    """The API server takes an allowance for a pod, unless the budget has changed."""
+    do.require(has_read(s, x), "is_allowed")
+    do.require(is_current(s), "compare_and_swap")
+    do.remove(allowance, x)
+    do.add(disrupted, p)
+    do.set(keeps, lambda q, y: (q != p) & (y != x) & (keeps(q, y) | (keeps(p, y) & keeps(q, x))))
+    do.set(excused, lambda y: excused(y) | (keeps(p, y) & excused(x)))
+    do.remove(is_current, ANY)
+
+
+@disruption.action
+def delete(do: Action, p: Pod) -> None:
+    """The API server deletes a healthy pod for an eviction."""
+    do.require(disrupted(p), "was_counted")
+    do.remove(healthy, p)
+
+
+@disruption.invariant
+def reads_are_right(s: Server, x: Place) -> Formula:
+    return (is_current(s) & has_read(s, x)) >> allowance(x)
+
+
+@disruption.invariant
+def needed_are_not_allowed(x: Place) -> Formula:
+    return allowance(x) >> ~needed(x)
+
+
+@disruption.invariant
+def keepers_stay(p: Pod, x: Place) -> Formula:
+    return keeps(p, x) >> (healthy(p) & ~disrupted(p))
+
+
+@disruption.invariant
+def one_keeper(p: Pod, q: Pod, x: Place) -> Formula:
+    return (keeps(p, x) & keeps(q, x)) >> (p == q)
+
+
+@disruption.invariant(source="PodDisruptionBudget, disruptionsAllowed")
+def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
+    """A pod counts for one needed pod or for one allowed disruption."""
+    return (keeps(p, x) & keeps(p, y)) >> (x == y)
+
+
+@disruption.invariant(source="PodDisruptionBudget; Eviction API", assumes=(STATUS,))
+def budget_is_kept(x: Place) -> Formula:
+    """Each needed pod and each allowed disruption has a healthy pod, but for those that have failed by themselves."""
+    return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
+
+
+@disruption.picture(Pod)
+def draw(view: View, p: object) -> str:
+    """`healthy, keeps place1`."""
+    marks = {"healthy": healthy, "disrupted": disrupted}
+    return ", ".join(
+        [*(word for word, mark in marks.items() if view.holds(mark, p)), *(f"keeps {x}" for x in view.those(keeps, p))]
+    )
+
+
+two = {"pod": 2, "place": 2, "server": 2}
+one_needed = exists(Place, needed) & ~forall(Place, needed)
+both_healthy: Steps = (("become_healthy", {"p": 0}), ("become_healthy", {"p": 1}), ("keep", {"p": 0}), ("allow", {"p": 1}))
+both_read: Steps = (("read", {"s": 0}), ("read", {"s": 1}))
+
+disruption.sometimes(
+    "either_pod_is_evicted",
+    "The pod that was needed is evicted, and the other one takes its place.",
+    Script((*both_healthy, "read", ("evict", {"p": 0}), ("delete", {"p": 0})), two, one_needed),
+    exists(Place, lambda x: needed(x) & ~excused(x)),
+)
+disruption.mutant(
+    "allowance_is_used_twice",
+    "Two API servers read the same allowance, and both evict a pod.",
+    breaks="budget_is_kept",
+    without=["evict.compare_and_swap"],
+    script=Script((*both_healthy, *both_read, ("evict", {"s": 0, "p": 0}), ("evict", {"s": 1, "p": 1})), two, one_needed),
+)
+disruption.mutant(
+    "disrupted_pods_are_counted",
+    "The controller counts a pod as healthy whose eviction is in flight, and allows another disruption.",
+    breaks="budget_is_kept",
+    without=["allow.is_not_disrupted"],
+    script=Script((*both_healthy, "read", ("evict", {"p": 1}), ("allow", {"p": 1}), ("delete", {"p": 1})), two, one_needed),
+)

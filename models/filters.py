@@ -1,0 +1,157 @@
+"""The scheduler's filters: node selection, taints, host ports, and anti-affinity in any topology.
+
+For any number of pods, nodes, taints and topology keys. The filters compare a pod with the pods that the scheduler counts, which
+include those that it has assumed. scheduling.py shows that these are all that may be bound, also across failovers, and has the
+filter for resources.
+"""
+
+from __future__ import annotations
+
+from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic.specification import Script, Steps
+
+
+class Pod(Element):
+    """A pod, by its UID."""
+
+
+class Node(Element):
+    """A node with its labels and taints. After a change of them it is another one."""
+
+
+class Taint(Element):
+    """A taint with the effect NoSchedule or NoExecute, or a cordon."""
+
+
+class Key(Element):
+    """A topology key, such as that of zones."""
+
+
+filters = Specification(
+    "filters",
+    "Pods are bound to nodes that they select and tolerate, apart from pods with which they conflict.",
+    (Pod, Node, Taint, Key),
+    universes=({"pod": 2, "node": 1, "taint": 1, "key": 1}, {"pod": 2, "node": 2, "taint": 1, "key": 1}),
+)
+
+COUNTED = "one scheduler at a time, which counts all pods that are bound (scheduling.all_are_counted)"
+
+selects = filters.relation("selects", Pod, Node, rigid=True, says="by its node selector and its required node affinity")
+tainted = filters.relation("tainted", Node, Taint, rigid=True)
+tolerates = filters.relation("tolerates", Pod, Taint, rigid=True)
+same_port = filters.relation("same_port", Pod, Pod, rigid=True, says="they want the same host port")
+repels = filters.relation("repels", Pod, Pod, Key, rigid=True, says="the first pod's anti-affinity has a term for the second")
+near = filters.relation("near", Node, Node, Key, rigid=True, says="the nodes have the same value of the key")
+filters.axiom("ports_are_mutual", forall(Pod, lambda p, q: same_port(p, q) >> same_port(q, p)), "equality is symmetric")
+filters.axiom("near_both", forall(Node, Node, Key, lambda n, m, k: near(n, m, k) >> near(m, n, k)), "equality is symmetric")
+
+counts = filters.relation("counts", Pod, Node, says="the scheduler's cache has the pod on the node, assumed or bound")
+bound = filters.relation("bound", Pod, Node, says="the pod occupies the node")
+
+filters.init("nothing", forall(Pod, Node, lambda p, n: ~counts(p, n) & ~bound(p, n)))
+
+
+@filters.action
+def assume(do: Action, p: Pod, n: Node) -> None:
+    """All filters accept a node for a pod, and the scheduler counts the pod there from now on."""
+    do.require(selects(p, n), "node_affinity")
+    do.require(forall(Taint, lambda t: tainted(n, t) >> tolerates(p, t)), "taint_toleration")
+    do.require(forall(Pod, lambda q: counts(q, n) >> ~same_port(p, q)), "node_ports")
+    do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(p, q, k)), "own_anti_affinity")
+    do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(q, p, k)), "their_anti_affinity")
+    do.add(counts, p, n)
+
+
+@filters.action
+def bind(do: Action, p: Pod, n: Node) -> None:
+    """The API server applies the binding of an assumed pod."""
+    do.require(counts(p, n), "is_assumed")
+    do.add(bound, p, n)
+
+
+@filters.action
+def remove(do: Action, p: Pod) -> None:
+    """A pod ends, or is removed. One that is only terminating still occupies its node."""
+    do.remove(bound, p, ANY)
+
+
+@filters.action
+def forget(do: Action, p: Pod) -> None:
+    """The scheduler observes that a pod is removed, or that its binding has failed."""
+    do.require(forall(Node, lambda n: ~bound(p, n)), "is_not_bound")
+    do.remove(counts, p, ANY)
+
+
+@filters.invariant
+def bound_are_counted(p: Pod, n: Node) -> Formula:
+    return bound(p, n) >> counts(p, n)
+
+
+@filters.invariant
+def counted_are_accepted(p: Pod, n: Node, t: Taint) -> Formula:
+    return counts(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
+
+
+@filters.invariant
+def counted_are_apart(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
+    return (counts(p, n) & counts(q, m) & (p != q)) >> (~(same_port(p, q) & (n == m)) & ~(repels(p, q, k) & near(n, m, k)))
+
+
+@filters.corollary(using=("bound_are_counted", "counted_are_accepted"), source="NodeAffinity, TaintToleration, NodeUnschedulable")
+def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
+    """A pod is on a node that it selects, and whose taints it tolerates."""
+    return bound(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
+
+
+@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED,))
+def ports_are_exclusive(p: Pod, q: Pod, n: Node) -> Formula:
+    """No two pods of a node have the same host port."""
+    return (bound(p, n) & bound(q, n) & (p != q)) >> ~same_port(p, q)
+
+
+@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="InterPodAffinity", assumes=(COUNTED,))
+def domains_are_exclusive(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
+    """No pod is in the topology domain of one that its anti-affinity names, whichever came first."""
+    return (bound(p, n) & bound(q, m) & (p != q) & near(n, m, k)) >> ~repels(p, q, k)
+
+
+@filters.picture(Pod)
+def draw(view: View, p: object) -> str:
+    """`on node1, counted on node1`."""
+    return ", ".join([*(f"on {n}" for n in view.those(bound, p)), *(f"counted on {n}" for n in view.those(counts, p))])
+
+
+one = {"pod": 2, "node": 1, "taint": 1, "key": 1}
+
+
+def placing(pod: int) -> Steps:
+    return ("assume", {"p": pod}), ("bind", {"p": pod})
+
+
+filters.sometimes(
+    "port_is_used_again",
+    "A pod gets the host port of one that was removed.",
+    Script((*placing(0), ("remove", {"p": 0}), ("forget", {"p": 0}), *placing(1)), one, forall(Pod, Pod, same_port)),
+    exists(Pod, Node, bound),
+)
+filters.mutant(
+    "taints_are_ignored",
+    "A pod is bound to a node whose taint it does not tolerate.",
+    breaks="nodes_are_acceptable",
+    without=["assume.taint_toleration"],
+    script=Script(placing(0), one),
+)
+filters.mutant(
+    "only_own_terms",
+    "The scheduler checks the anti-affinity of the new pod, but not that of the pods that are there.",
+    breaks="domains_are_exclusive",
+    without=["assume.their_anti_affinity"],
+    script=Script((*placing(0), *placing(1)), one),
+)
+filters.mutant(
+    "terminating_pods_are_forgotten",
+    "The scheduler no longer counts a pod whose containers still listen on their port.",
+    breaks="ports_are_exclusive",
+    without=["forget.is_not_bound"],
+    script=Script((*placing(0), ("forget", {"p": 0}), *placing(1)), one),
+)

@@ -1,0 +1,205 @@
+"""A Job: it runs no more pods than its parallelism and its completions allow, and counts each success once.
+
+For any parallelism, completions and number of pods. A pod works in one of `parallelism` lanes on one of `completions` tasks. The
+controller knows of a success only by the pod or by the status of the Job, so a finalizer holds each pod until the status lists
+it. It may crash between any two of its writes: all that it knows is stored.
+"""
+
+from __future__ import annotations
+
+from kubeproof.models.control_plane import ONE_WRITER
+from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic.specification import Script, Steps
+
+
+class Pod(Element):
+    """A pod, by its UID."""
+
+
+class Task(Element):
+    """One of the completions."""
+
+
+class Lane(Element):
+    """One unit of the parallelism."""
+
+
+job = Specification(
+    "job",
+    "A Job keeps to its parallelism and its completions, and counts each success once.",
+    (Pod, Task, Lane),
+    universes=({"pod": 2, "task": 1, "lane": 2}, {"pod": 2, "task": 2, "lane": 1}, {"pod": 3, "task": 2, "lane": 2}),
+)
+
+OWN_WRITES = "the controller has observed the pods that it has created (replica_set.no_surplus_pods)"
+
+created = job.relation("created", Pod)
+works_on = job.relation("works_on", Pod, Task, says="the pod was created for the task")
+runs_in = job.relation("runs_in", Pod, Lane)
+active = job.relation("active", Pod, says="it has not ended, and is not being deleted")
+succeeded = job.relation("succeeded", Pod)
+tracked = job.relation("tracked", Pod, says="it has the finalizer batch.kubernetes.io/job-tracking")
+listed = job.relation("listed", Pod, says="it is in status.uncountedTerminatedPods.succeeded")
+counted = job.relation("counted", Pod, says="status.succeeded includes it")
+twice = job.relation("twice", Pod, ghost=True, says="status.succeeded includes it twice")
+complete = job.relation("complete", says="the Job has the condition Complete")
+
+job.init("pods", forall(Pod, Task, lambda p, t: ~created(p) & ~works_on(p, t) & ~active(p) & ~succeeded(p) & ~tracked(p)))
+job.init("status", forall(Pod, Lane, lambda p, x: ~runs_in(p, x) & ~listed(p) & ~counted(p) & ~twice(p)) & ~complete())
+
+
+def is_known_success(p: Pod) -> Formula:
+    """The controller can tell from the stored objects that the pod has succeeded."""
+    return (succeeded(p) & tracked(p)) | listed(p) | counted(p)
+
+
+@job.action
+def create(do: Action, p: Pod, t: Task, x: Lane) -> None:
+    """The controller counts fewer active pods than the parallelism and than the missing successes, and creates one."""
+    do.require(~created(p), "new_pod")
+    do.require(forall(Pod, lambda q: active(q) >> ~runs_in(q, x)), "below_parallelism")
+    do.require(forall(Pod, lambda q: active(q) >> ~works_on(q, t)), "active_pods_are_counted")
+    do.require(forall(Pod, lambda q: is_known_success(q) >> ~works_on(q, t)), "successes_are_counted")
+    do.add(created, p)
+    do.add(works_on, p, t)
+    do.add(runs_in, p, x)
+    do.add(active, p)
+    do.add(tracked, p)
+
+
+@job.action
+def succeed(do: Action, p: Pod) -> None:
+    """A pod succeeds."""
+    do.require(active(p), "is_active")
+    do.remove(active, p)
+    do.add(succeeded, p)
+
+
+@job.action
+def fail(do: Action, p: Pod) -> None:
+    """A pod fails, or is deleted before its end."""
+    do.remove(active, p)
+
+
+@job.action
+def list_success(do: Action, p: Pod) -> None:
+    """The controller writes the UID of a pod that has succeeded into the status."""
+    do.require(succeeded(p), "has_succeeded")
+    do.require(tracked(p), "is_tracked")
+    do.add(listed, p)
+
+
+@job.action
+def untrack(do: Action, p: Pod) -> None:
+    """The controller removes the finalizer. From now on the pod may disappear."""
+    do.require(~active(p), "has_ended")
+    do.require(succeeded(p) >> listed(p), "is_listed")
+    do.remove(tracked, p)
+
+
+@job.action
+def count(do: Action, p: Pod) -> None:
+    """The controller takes a UID from the list, and adds one to status.succeeded."""
+    do.require(listed(p), "is_listed")
+    do.require(~tracked(p), "is_untracked")
+    do.remove(listed, p)
+    do.add(counted, p)
+    do.set(twice, lambda q: twice(q) | ((q == p) & counted(p)))
+
+
+@job.action
+def finish(do: Action) -> None:
+    """The controller has counted as many successes as completions, and marks the Job as complete."""
+    do.require(forall(Task, lambda t: exists(Pod, lambda p: counted(p) & works_on(p, t))), "enough_successes")
+    do.add(complete)
+
+
+@job.invariant(source="Job, completions")
+def one_task(p: Pod, t: Task, u: Task) -> Formula:
+    """A pod does one of the completions."""
+    return (works_on(p, t) & works_on(p, u)) >> (t == u)
+
+
+@job.invariant
+def states_of_a_pod(p: Pod) -> Formula:
+    return (
+        (active(p) >> (tracked(p) & ~succeeded(p)))
+        & ((listed(p) | counted(p)) >> succeeded(p))
+        & (counted(p) >> (~tracked(p) & ~listed(p)))
+    )
+
+
+@job.invariant
+def only_created_pods_work(p: Pod, t: Task, x: Lane) -> Formula:
+    return (active(p) | succeeded(p) | works_on(p, t) | runs_in(p, x)) >> created(p)
+
+
+@job.invariant(source="Job, parallelism", assumes=(ONE_WRITER, OWN_WRITES))
+def parallelism_is_kept(p: Pod, q: Pod, x: Lane) -> Formula:
+    """At most `parallelism` pods are active."""
+    return (active(p) & active(q) & runs_in(p, x) & runs_in(q, x)) >> (p == q)
+
+
+@job.invariant(source="Job, completions", assumes=(ONE_WRITER, OWN_WRITES))
+def completions_not_exceeded(p: Pod, q: Pod, t: Task) -> Formula:
+    """At most `completions` pods are active or have succeeded."""
+    return ((active(p) | succeeded(p)) & (active(q) | succeeded(q)) & works_on(p, t) & works_on(q, t)) >> (p == q)
+
+
+@job.invariant(source="KEP-2307, Job tracking without lingering pods")
+def successes_count_once(p: Pod) -> Formula:
+    """No success is lost, and none is counted twice."""
+    return (succeeded(p) >> is_known_success(p)) & ~twice(p)
+
+
+@job.invariant(source="Job, the condition Complete")
+def complete_jobs_are_done(t: Task) -> Formula:
+    """A complete Job has had as many successes as completions."""
+    return complete() >> exists(Pod, lambda p: succeeded(p) & works_on(p, t))
+
+
+@job.picture(Pod)
+def draw(view: View, p: object) -> str:
+    """`task1, succeeded, tracked`."""
+    marks = {"active": active, "succeeded": succeeded, "tracked": tracked, "listed": listed, "counted": counted}
+    return ", ".join([*map(str, view.those(works_on, p)), *(word for word, mark in marks.items() if view.holds(mark, p))])
+
+
+one = {"pod": 2, "task": 1, "lane": 1}
+first, second = ("create", {"p": 0}), ("create", {"p": 1})
+counting: Steps = ("list_success", "untrack", "count")
+
+job.sometimes(
+    "completes_after_a_failure",
+    "A pod fails, and the Job completes with the next one.",
+    Script((first, ("fail", {"p": 0}), second, "succeed", *counting, "finish"), one),
+    complete(),
+)
+job.mutant(
+    "successes_are_ignored",
+    "The controller compares only its active pods with the completions.",
+    breaks="completions_not_exceeded",
+    without=["create.successes_are_counted"],
+    script=Script((first, "succeed", second), one),
+)
+job.mutant(
+    "finalizer_goes_first",
+    "A pod disappears before the status lists it, as before KEP-2307, and its work is done again.",
+    breaks="completions_not_exceeded",
+    without=["untrack.is_listed"],
+    script=Script((first, "succeed", "untrack", second), one),
+)
+job.mutant(
+    "counted_while_tracked",
+    "The controller counts a pod, crashes before it removes the finalizer, and counts the pod again.",
+    breaks="successes_count_once",
+    without=["count.is_untracked"],
+    script=Script((first, "succeed", "list_success", "count", "list_success", "count"), one),
+)
+job.mutant(
+    "no_parallelism",
+    "The controller creates a pod for each missing success.",
+    breaks="parallelism_is_kept",
+    without=["create.below_parallelism"],
+    script=Script((first, second), {**one, "task": 2}),
+)

@@ -1,0 +1,178 @@
+"""The binding of claims to volumes: no volume serves two claims, also not one after the other.
+
+For any number of volumes, claims and binders: the volume controller and the scheduler both choose volumes, from caches that may
+be stale. A binding is two writes. The first one lets the volume name the claim, by a compare-and-swap; the second one lets the
+claim name the volume. Two volumes may name one claim for a while, and the one that loses becomes free again.
+"""
+
+from __future__ import annotations
+
+from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic.specification import Script, Steps
+
+
+class Volume(Element):
+    """A PersistentVolume."""
+
+
+class Claim(Element):
+    """A PersistentVolumeClaim, by its UID."""
+
+
+class Binder(Element):
+    """A volume controller or a scheduler."""
+
+
+volume_binding = Specification(
+    "volume_binding",
+    "A volume is bound to one claim that it satisfies, and keeps the data until that is gone.",
+    (Volume, Claim, Binder),
+    universes=({"volume": 1, "claim": 2, "binder": 2}, {"volume": 2, "claim": 2, "binder": 2}),
+)
+
+satisfies = volume_binding.relation("satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels")
+reserved = volume_binding.relation("reserved", Volume, Claim, says="the spec.claimRef of the volume has the UID of the claim")
+bound = volume_binding.relation("bound", Claim, Volume, says="the claim names the volume, and its binding is completed")
+gone = volume_binding.relation("gone", Claim)
+released = volume_binding.relation("released", Volume, says="its data may be deleted")
+read_free = volume_binding.relation("read_free", Binder, Volume, says="the binder's cache has the volume without a claim")
+is_current = volume_binding.relation("is_current", Binder, Volume, says="the volume has not changed since")
+
+volume_binding.init("store", forall(Volume, Claim, lambda v, c: ~reserved(v, c) & ~bound(c, v) & ~gone(c) & ~released(v)))
+volume_binding.init("caches", forall(Binder, Volume, lambda b, v: ~is_current(b, v)))
+
+
+def is_free(v: Volume) -> Formula:
+    return forall(Claim, lambda c: ~reserved(v, c))
+
+
+@volume_binding.action
+def observe(do: Action, b: Binder, v: Volume) -> None:
+    """A binder's cache gets the present state of a volume."""
+    do.set(read_free, lambda a, w: ((a == b) & (w == v) & is_free(v)) | (((a != b) | (w != v)) & read_free(a, w)))
+    do.add(is_current, b, v)
+
+
+@volume_binding.action
+def reserve(do: Action, b: Binder, v: Volume, c: Claim) -> None:
+    """A binder writes a claim into a volume, unless that has changed."""
+    do.require(read_free(b, v), "is_free")
+    do.require(is_current(b, v), "compare_and_swap")
+    do.require(satisfies(v, c), "satisfies")
+    do.set(reserved, lambda w, d: ((w == v) & (d == c)) | ((w != v) & reserved(w, d)))
+    do.remove(is_current, ANY, v)
+
+
+@volume_binding.action
+def complete(do: Action, c: Claim, v: Volume) -> None:
+    """The controller writes the volume into the claim, where it cannot be changed any more."""
+    do.require(reserved(v, c), "is_reserved")
+    do.require(forall(Volume, lambda w: ~bound(c, w)), "is_unbound")
+    do.add(bound, c, v)
+
+
+@volume_binding.action
+def unreserve(do: Action, v: Volume, c: Claim, w: Volume) -> None:
+    """The controller frees a volume whose claim is bound to another."""
+    do.require(reserved(v, c) & ~released(v), "is_reserved")
+    do.require(bound(c, w) & (w != v), "has_another_volume")
+    do.remove(reserved, v, c)
+    do.remove(is_current, ANY, v)
+
+
+@volume_binding.action
+def delete(do: Action, c: Claim) -> None:
+    """A claim is removed."""
+    do.add(gone, c)
+
+
+@volume_binding.action
+def release(do: Action, v: Volume, c: Claim) -> None:
+    """The controller learns from the API server that the claim of a volume is gone. The volume still names it."""
+    do.require(reserved(v, c), "is_reserved")
+    do.require(gone(c), "claim_is_gone")
+    do.add(released, v)
+    do.remove(is_current, ANY, v)
+
+
+@volume_binding.invariant
+def reads_are_right(b: Binder, v: Volume, c: Claim) -> Formula:
+    return (is_current(b, v) & read_free(b, v)) >> ~reserved(v, c)
+
+
+@volume_binding.invariant
+def one_reservation(v: Volume, c: Claim, d: Claim) -> Formula:
+    return (reserved(v, c) & reserved(v, d)) >> (c == d)
+
+
+@volume_binding.invariant
+def reservations_are_right(v: Volume, c: Claim) -> Formula:
+    return (bound(c, v) >> reserved(v, c)) & (reserved(v, c) >> (satisfies(v, c) & (released(v) >> gone(c))))
+
+
+@volume_binding.invariant
+def released_are_not_free(b: Binder, v: Volume) -> Formula:
+    return released(v) >> (~is_free(v) & ~(is_current(b, v) & read_free(b, v)))
+
+
+@volume_binding.invariant(source="Persistent Volumes, binding is a one-to-one mapping")
+def bindings_are_exclusive(c: Claim, d: Claim, v: Volume, w: Volume) -> Formula:
+    """No volume is ever bound to two claims, and no claim to two volumes."""
+    return (bound(c, v) & bound(d, w)) >> (((c == d) >> (v == w)) & ((v == w) >> (c == d)))
+
+
+@volume_binding.invariant(source="Persistent Volumes, binding")
+def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
+    """A claim gets at least what it has requested."""
+    return bound(c, v) >> satisfies(v, c)
+
+
+@volume_binding.invariant(source="Persistent Volumes, reclaiming")
+def data_is_retained(c: Claim, v: Volume) -> Formula:
+    """A volume is released only when its claim is gone."""
+    return (bound(c, v) & released(v)) >> gone(c)
+
+
+@volume_binding.picture(Volume)
+def draw(view: View, v: object) -> str:
+    """`names claim1, bound to claim1`."""
+    binding = [f"bound to {c}" for c in view.all(Claim) if view.holds(bound, c, v)]
+    return ", ".join(
+        [*(f"names {c}" for c in view.those(reserved, v)), *binding, *(["released"] if view.holds(released, v) else [])]
+    )
+
+
+one = {"volume": 1, "claim": 2, "binder": 2}
+
+
+def binding(binder: int, claim: int) -> Steps:
+    return ("reserve", {"b": binder, "c": claim}), ("complete", {"c": claim})
+
+
+volume_binding.sometimes(
+    "loser_is_freed",
+    "Two volumes are reserved for one claim, and one of them becomes free again.",
+    Script(("observe", "reserve", "observe", "reserve", "complete", "unreserve"), {**one, "volume": 2}),
+    exists(Claim, Volume, bound),
+)
+volume_binding.mutant(
+    "stale_cache_wins",
+    "The scheduler and the controller find the same volume free, and both writes succeed.",
+    breaks="bindings_are_exclusive",
+    without=["reserve.compare_and_swap"],
+    script=Script((("observe", {"b": 0}), ("observe", {"b": 1}), *binding(0, 0), *binding(1, 1)), one),
+)
+volume_binding.mutant(
+    "named_volume_is_taken",
+    "A claim names a volume that is bound, and gets it.",
+    breaks="bindings_are_exclusive",
+    without=["reserve.is_free"],
+    script=Script(("observe", *binding(0, 0), "observe", *binding(0, 1)), one),
+)
+volume_binding.mutant(
+    "unobserved_claim_is_gone",
+    "The controller takes a claim for gone that its cache lacks.",
+    breaks="data_is_retained",
+    without=["release.claim_is_gone"],
+    script=Script(("observe", *binding(0, 0), "release"), one),
+)
