@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-newest test-ray check benchmark lock clean
+.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-newest test-ray check benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -108,6 +108,10 @@ check: setup  ## format, lint, types, import rule
 
 benchmark: setup  ## measure speed and memory (benchmarks/README.md)
 	for program in benchmarks/*.py; do echo "$$program"; $(RUN) benchmarks.$$(basename $$program .py) || exit 1; done
+
+mutants: setup  ## plant mistakes in impl/, and count those that the shipped checks find (MUTANTS='--count 5 --package raft')
+	$(RUN) benchmarks.mutants.coverage
+	$(RUN) benchmarks.mutants $(MUTANTS)
 
 LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version 3.11
 

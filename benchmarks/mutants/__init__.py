@@ -1,0 +1,1 @@
+"""Mutation testing of impl/ against the checks of `kubeproof verify --shipped` (`make mutants`)."""

@@ -1,0 +1,63 @@
+"""Tries a seeded sample of the mutants of each package, and prints those that were not found, the scores, and the coverage."""
+
+from __future__ import annotations
+
+import argparse
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from random import Random
+
+from benchmarks.mutants import coverage
+from benchmarks.mutants.checks import EXPLORE, checks, warm_up
+from benchmarks.mutants.mutations import Mutation, generated
+from benchmarks.mutants.statements import Lines, all_statements
+from benchmarks.mutants.trial import Fate, trial
+
+PACKAGES = "raft", "store", "etcd", "election", "apiserver", "client", "scheduler", "controllers", "cloud", "node"
+"""The components. The other packages of impl/ are the worlds in which they are simulated."""
+
+
+def sample(package: str, paths: Iterable[str], count: int, seed: int) -> list[Mutation]:
+    """Return mutations of a package. A larger sample begins with the smaller one."""
+    mutations = [mutation for path in paths if path.startswith(f"impl/{package}/") for mutation in generated(path)]
+    Random(f"{package} {seed}").shuffle(mutations)
+    return mutations[:count]
+
+
+def executed(package: str, statements: Lines, measured: Mapping[str, coverage.Covered], prefix: str = "") -> float:
+    """Return the share of a package's statements that the checks with a prefix execute."""
+    own = {(path, line) for path, lines in statements.items() if path.startswith(f"impl/{package}/") for line in lines}
+    files = [covered.lines for name, covered in measured.items() if name.startswith(prefix)]
+    return len(own & {(path, line) for lines in files for path, numbers in lines.items() for line in numbers}) / len(own)
+
+
+def main() -> None:
+    """Run the trials."""
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants", description=__doc__)
+    parser.add_argument("--package", action="append", choices=PACKAGES, help="only this package; repeatable")
+    parser.add_argument("--count", type=int, default=20, help="mutants of each package")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seconds", type=float, default=20, help="processor time after which no check of a mutant starts")
+    options = parser.parse_args()
+    statements, measured, shipped = all_statements(), coverage.read(), checks()
+    warm_up()
+    fates = {package: Counter[Fate]() for package in options.package or PACKAGES}
+    for package, counts in fates.items():
+        for mutation in sample(package, statements, options.count, options.seed):
+            fate, reason = trial(mutation, shipped, measured, options.seconds)
+            counts[fate] += 1
+            if fate not in (Fate.FOUND, Fate.CRASHED):
+                print(f"{fate}{reason and f' ({reason})'}: {mutation}", flush=True)
+    print(_row("package", *Fate, "score", "explored", "executed"))
+    for package, counts in fates.items():
+        score = (counts[Fate.FOUND] + counts[Fate.CRASHED]) / max(1, counts.total())
+        shares = score, executed(package, statements, measured, EXPLORE), executed(package, statements, measured)
+        print(_row(package, *(counts[fate] for fate in Fate), *(f"{share:.0%}" for share in shares)))
+
+
+def _row(first: str, *others: object) -> str:
+    return f"{first:<12}" + "".join(f"{other!s:>14}" for other in others)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,113 @@
+"""One-line mistakes in impl/: how they are generated, and how one is applied to the modules of a running process."""
+
+from __future__ import annotations
+
+import ast
+import gc
+from collections.abc import Iterator
+from importlib import import_module
+from types import CodeType, FunctionType
+from typing import NamedTuple
+
+from benchmarks.mutants.statements import ROOT, statements
+
+COMPARISONS: dict[type[ast.cmpop], tuple[type[ast.cmpop], ...]] = {
+    ast.Eq: (ast.NotEq,),
+    ast.NotEq: (ast.Eq,),
+    ast.Lt: (ast.LtE, ast.GtE),
+    ast.LtE: (ast.Lt, ast.Gt),
+    ast.Gt: (ast.GtE, ast.LtE),
+    ast.GtE: (ast.Gt, ast.Lt),
+    ast.In: (ast.NotIn,),
+    ast.NotIn: (ast.In,),
+}
+OPPOSITES = {"min": "max", "max": "min", "any": "all", "all": "any"}
+
+
+class Mutation(NamedTuple):
+    """A line of a file below the root, and the text that replaces it."""
+
+    path: str
+    line: int
+    text: str
+
+    @classmethod
+    def of(cls, path: str, old: str, new: str) -> Mutation:
+        """Return the mutation that replaces a text, which must occur in exactly one line."""
+        found = [(number, line) for number, line in enumerate((ROOT / path).read_text().splitlines(), 1) if old in line]
+        if len(found) != 1:
+            raise ValueError(f"{path}: expected one line with {old!r}, found {len(found)}")
+        return cls(path, found[0][0], found[0][1].replace(old, new, 1))
+
+    @property
+    def statement(self) -> int:
+        """The first line of the innermost statement that contains the line."""
+        found = statements(ast.parse((ROOT / self.path).read_text()))
+        return max((node.lineno for node in found if node.lineno <= self.line <= (node.end_lineno or 0)), default=0)
+
+    def __str__(self) -> str:
+        old = (ROOT / self.path).read_text().splitlines()[self.line - 1]
+        return f"{self.path}:{self.line}\n    - {old.strip()}\n    + {self.text.strip()}"
+
+
+def generated(path: str) -> Iterator[Mutation]:
+    """Yield the mutations of the functions in a file, but not of the switches of documented bugs."""
+    text = (ROOT / path).read_text()
+    lines = text.splitlines()
+    nodes = {id(node): node for statement in statements(ast.parse(text)) for node in ast.walk(statement)}
+    for node in nodes.values():
+        for old, new in _mistakes(node):
+            line = lines[old.lineno - 1].encode()  # columns count bytes
+            if old.lineno == old.end_lineno and b"bugs." not in line:
+                yield Mutation(path, old.lineno, f"{line[: old.col_offset].decode()}{new}{line[old.end_col_offset :].decode()}")
+
+
+def _mistakes(node: ast.AST) -> Iterator[tuple[ast.expr | ast.stmt, str]]:
+    """Yield parts of a node, each with a wrong text for it."""
+    match node:
+        case ast.Compare(left, [operator], right):
+            yield from ((node, _text(ast.Compare(left, [other()], right))) for other in COMPARISONS.get(type(operator), ()))
+        case ast.BoolOp(operator, values) if not isinstance(values[-1], ast.Constant | ast.Tuple | ast.List | ast.Dict):
+            yield from ((node, _text(ast.BoolOp(operator, [kept for kept in values if kept is not lost]))) for lost in values)
+        case ast.UnaryOp(ast.Not(), operand):
+            yield node, _text(operand)
+        case ast.BinOp(left, ast.Add() | ast.Sub(), _):
+            yield node, _text(left)
+        case ast.Call(ast.Name(name) as function) if name in OPPOSITES:
+            yield function, OPPOSITES[name]
+        case ast.If(test):
+            yield test, "False"
+        case ast.Expr(ast.Call()) | ast.AugAssign() | ast.Delete() | ast.Assign([ast.Attribute() | ast.Subscript()]):
+            yield node, "pass"
+        case ast.Expr(ast.YieldFrom(value)):
+            yield value, "()"
+
+
+def _text(node: ast.expr) -> str:
+    return f"({ast.unparse(node)})"
+
+
+def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
+    """Give the functions of a module their mutated code, wherever they are referenced. Returns them with the code they had."""
+    module = import_module("kubeproof." + mutation.path.removesuffix(".py").removesuffix("/__init__").replace("/", "."))
+    file = str(module.__file__)
+    lines = (ROOT / mutation.path).read_text().splitlines()
+    lines[mutation.line - 1] = mutation.text
+    codes: dict[tuple[str, int], list[CodeType]] = {}
+    for code in _nested(compile("\n".join(lines), file, "exec", dont_inherit=True)):
+        codes.setdefault((code.co_qualname, code.co_firstlineno), []).append(code)
+    functions = [found for found in gc.get_referrers(vars(module)) if isinstance(found, FunctionType)]
+    replaced = [(function, function.__code__) for function in functions if function.__code__.co_filename == file]
+    for function, old in replaced:
+        # Two lambdas of one line cannot be told apart, and a closure that exists cannot lose a variable.
+        new, *others = codes.get((old.co_qualname, old.co_firstlineno), [old])
+        if not others and new.co_freevars == old.co_freevars:
+            function.__code__ = new
+    return replaced
+
+
+def _nested(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _nested(constant)

@@ -1,0 +1,105 @@
+"""Runs the checks that execute a mutated statement, in a fork of this process, until one finds the mistake."""
+
+from __future__ import annotations
+
+import multiprocessing
+import signal
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from enum import StrEnum
+from multiprocessing.connection import Connection
+from typing import NamedTuple
+
+from benchmarks.mutants.coverage import Covered
+from benchmarks.mutants.mutations import Mutation, apply
+
+SLOWER, GRACE_S = 3, 1
+"""A check is given up when it takes so many times as long as without the mutation, and so much more."""
+
+
+class Fate(StrEnum):
+    """What becomes of a mutant. Only the first two make `kubeproof verify` fail for certain."""
+
+    FOUND = "found"
+    CRASHED = "crashed"
+    SURVIVED = "survived"
+    UNDECIDED = "undecided"
+    NOT_EXECUTED = "not executed"
+
+
+class Outcome(NamedTuple):
+    """The fate of a mutant, with the check that has decided it and what that has found."""
+
+    fate: Fate
+    reason: str = ""
+
+
+class _TooSlow(BaseException):
+    """No code under test may catch it."""
+
+
+def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
+    """Return the checks that execute the statement: the cheapest first, with an equal share of the time for each family."""
+    statement, spent, order = mutation.statement, Counter[str](), {}
+    for name in sorted(coverage, key=lambda name: coverage[name].seconds):
+        if statement in coverage[name].lines.get(mutation.path, ()):
+            family = name.rpartition("/")[0]
+            order[name] = spent[family] = spent[family] + round(1000 * coverage[name].seconds)
+    return sorted(order, key=order.__getitem__)
+
+
+def trial(
+    mutation: Mutation, checks: Mapping[str, Callable[[], str]], coverage: Mapping[str, Covered], seconds: float
+) -> Outcome:
+    """Return the fate of a mutant. No further check starts after so many seconds of processor time."""
+    chosen = [(name, checks[name], coverage[name].seconds) for name in covering(mutation, coverage)]
+    if not chosen:
+        return Outcome(Fate.NOT_EXECUTED)
+    fork = multiprocessing.get_context("fork")
+    ours, theirs = fork.Pipe(duplex=False)
+    with tempfile.TemporaryDirectory() as folder:
+        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, chosen, seconds))
+        child.start()
+        theirs.close()
+        try:
+            outcome: Outcome = ours.recv()
+        except EOFError:
+            outcome = Outcome(Fate.UNDECIDED, "the process was killed")
+        child.join()
+    return outcome
+
+
+Chosen = Sequence[tuple[str, Callable[[], str], float]]
+"""Checks with their names and their usual seconds."""
+
+
+def _in_child(parent: Connection, folder: str, mutation: Mutation, chosen: Chosen, seconds: float) -> None:
+    def give_up(*_: object) -> None:
+        raise _TooSlow
+
+    tempfile.tempdir = folder  # for counterexamples
+    signal.signal(signal.SIGPROF, give_up)
+    apply(mutation)
+    parent.send(_first_finding(chosen, seconds))
+
+
+def _first_finding(chosen: Chosen, seconds: float) -> Outcome:
+    outcome = Outcome(Fate.SURVIVED)
+    for name, check, usual_s in chosen:
+        if time.process_time() > seconds:
+            return Outcome(Fate.UNDECIDED, f"no time for {name}")
+        try:
+            signal.setitimer(signal.ITIMER_PROF, SLOWER * usual_s + GRACE_S)
+            found = check()
+        except _TooSlow:
+            outcome = Outcome(Fate.UNDECIDED, f"{name} takes too long")
+            continue
+        except Exception as error:
+            return Outcome(Fate.CRASHED, f"{name}: {type(error).__name__}")
+        finally:
+            signal.setitimer(signal.ITIMER_PROF, 0)
+        if found:
+            return Outcome(Fate.FOUND, f"{name}: {found}")
+    return outcome
