@@ -119,11 +119,23 @@ SUBJECTS = (
             "stateful_set": "conformance.systems.kubernetes.refinement.stateful_set:STATEFUL_SET",
         },
     ),
+    Subject(
+        "scripted",
+        model="conformance.systems.kubernetes.scripted.model:model",
+        maps={
+            "disruption": "conformance.systems.kubernetes.refinement.scripted.disruption:DISRUPTION",
+            "filters": "conformance.systems.kubernetes.refinement.scripted.filters:FILTERS",
+            "job": "conformance.systems.kubernetes.refinement.scripted.job:JOB",
+            "surge": "conformance.systems.kubernetes.refinement.scripted.surge:SURGE",
+            "volume_binding": "conformance.systems.kubernetes.refinement.scripted.volume_binding:VOLUME_BINDING",
+        },
+    ),
     Subject("failover", model="conformance.systems.kubernetes.model.failover:model"),
     Subject("cluster", simulation="conformance.systems.kubernetes.simulation"),
     # Third-party Raft nodes. Scenario files call them `cluster`, too.
     Subject("cluster", model="conformance.nodes.models.cluster:model"),
     Subject("raft-nodes", model="conformance.nodes.models.raft_nodes:model"),
+    Subject("follower", model="conformance.systems.raft.follower:model"),
     Subject("register", model="conformance.systems.examples.register:model"),
     Subject("two-phase-commit", model="conformance.systems.examples.two_phase_commit:model"),
 )

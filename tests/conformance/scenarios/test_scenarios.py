@@ -89,6 +89,7 @@ WHOLE = "no specification has a whole member; Raft, its reads and the store are 
 NOT_REFINING = {
     "register": "it has no specification",
     "two-phase-commit": "likewise",
+    "follower": "its leader is no implementation, but sends whatever the specification allows",
     "election-timing-safe-release": "a release before the context has ended is no step of election.py, though harmless there",
     "election-timing-operators": "its time is symbolic; the same steps are judged at durations of up to 64 ticks",
     "election-pauses": "the lease is shorter than the axiom `timing` asks for",
@@ -112,7 +113,9 @@ NOT_REFINING = {
 def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in shipped(group)}
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}
-    assert {name for name, scenario in holding.items() if not scenario.refines} == set(NOT_REFINING)
+    # Most scripts are about controllers without a specification. Their rules are checked instead.
+    unrefined = {name for name, scenario in holding.items() if not scenario.refines and scenario.system != "scripted"}
+    assert unrefined == set(NOT_REFINING)
     for scenario in holding.values():
         for spec in scenario.refines:
             map_for(spec, scenario.model())

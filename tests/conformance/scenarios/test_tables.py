@@ -18,3 +18,8 @@ def test_pages(system: str) -> None:
     assert re.findall(r"^## (.*)$", page, re.MULTILINE) == HEADINGS
     assert page.count(f" of {system} -->") == 3
     assert page == with_tables(page), "python -m kubeproof.conformance.scenarios.tables updates it"
+
+
+def test_the_page_of_scripts() -> None:
+    page = (DOCS / "exploring-scripts.md").read_text()
+    assert page == with_tables(page), "python -m kubeproof.conformance.scenarios.tables updates it"

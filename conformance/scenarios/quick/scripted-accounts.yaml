@@ -1,0 +1,6 @@
+# Service accounts come and go with their tokens, and roles join and leave an aggregated one.
+system: scripted
+options: {script: accounts, delays: true, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 253}

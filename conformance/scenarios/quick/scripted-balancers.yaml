@@ -1,0 +1,6 @@
+# One Service is deleted while its load balancer is being created. Another gets a node, and then changes its type.
+system: scripted
+options: {script: balancers, races: true, delays: true, crashes: true, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 668}

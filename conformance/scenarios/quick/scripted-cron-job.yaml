@@ -1,0 +1,6 @@
+# The Job of a CronJob that forbids concurrency outlasts a period. Then the CronJob replaces Jobs, and is suspended.
+system: scripted
+options: {script: cron-job, delays: true, crashes: true}
+expected: holds
+distinct:
+  - {size: {}, states: 439}

@@ -1,0 +1,7 @@
+# A DaemonSet starts each new pod beside the old one, first with an image that is never ready.
+system: scripted
+options: {script: daemon-surge, delays: true}
+expected: holds
+refines: [filters]
+distinct:
+  - {size: {}, states: 245}

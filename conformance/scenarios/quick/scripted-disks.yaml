@@ -1,0 +1,6 @@
+# A pod moves to another node with its disk, while the old node is unreachable for a while.
+system: scripted
+options: {script: disks, delays: true, crashes: true, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 114}

@@ -1,0 +1,6 @@
+# The pods of a Service become ready, fail, leave it and are deleted. A Service without a selector is given addresses.
+system: scripted
+options: {script: endpoints, delays: true}
+expected: holds
+distinct:
+  - {size: {}, states: 262}

@@ -1,0 +1,6 @@
+# Nodes are not ready, whose instances run, are shut down, are new, or are gone. One of the last is replaced.
+system: scripted
+options: {script: instances, races: true, delays: true, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 193}

@@ -1,0 +1,6 @@
+# A kubelet gets more pods than its node has capacity for, and ends pods that are slow to stop or are replaced.
+system: scripted
+options: {script: kubelet, races: true, delays: true, crashes: true}
+expected: holds
+distinct:
+  - {size: {}, states: 154}

@@ -1,0 +1,6 @@
+# A StatefulSet is updated down to its partition, first to an image that is never ready. A pod below it is deleted.
+system: scripted
+options: {script: partition, delays: true}
+expected: holds
+distinct:
+  - {size: {}, states: 209}

@@ -1,0 +1,7 @@
+# Pods want the same host port, on all addresses or on one, and with either protocol.
+system: scripted
+options: {script: ports, breaks: true, errors: true}
+expected: holds
+refines: [filters]
+distinct:
+  - {size: {}, states: 177}

@@ -1,0 +1,6 @@
+# Pods of high priority arrive at full nodes. One may not preempt, one would not fit anyway, and one needs one victim.
+system: scripted
+options: {script: preemption, delays: true}
+expected: holds
+distinct:
+  - {size: {}, states: 107}

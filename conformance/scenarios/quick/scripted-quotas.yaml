@@ -1,0 +1,6 @@
+# Pods of several sizes compete for a ResourceQuota, while its controller recounts.
+system: scripted
+options: {script: quotas, races: true, delays: true}
+expected: holds
+distinct:
+  - {size: {}, states: 437}

@@ -1,0 +1,7 @@
+# Claims are deleted while pods use them, and one is created again. A bound volume is deleted, too.
+system: scripted
+options: {script: reclaiming, delays: true, errors: true}
+expected: holds
+refines: [volume_binding]
+distinct:
+  - {size: {}, states: 283}

@@ -1,0 +1,6 @@
+# A ReplicationController grows and shrinks.
+system: scripted
+options: {script: replication, crashes: true}
+expected: holds
+distinct:
+  - {size: {}, states: 59}

@@ -1,0 +1,7 @@
+# Three pods get another image during a pause. The limits are percentages: one more may exist, and none be unavailable.
+system: scripted
+options: {script: rolling-update, delays: true, crashes: true}
+expected: holds
+refines: [surge]
+distinct:
+  - {size: {}, states: 740}

@@ -1,0 +1,6 @@
+# Two of three nodes fall silent, and then the last one, too. Then they come back.
+system: scripted
+options: {script: silent-nodes, delays: true}
+expected: holds
+distinct:
+  - {size: {}, states: 174}

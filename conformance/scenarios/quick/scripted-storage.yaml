@@ -1,0 +1,7 @@
+# Pods use volumes that only some nodes reach, that only one pod may use, or that are bound when a pod has a node.
+system: scripted
+options: {script: storage, delays: true}
+expected: holds
+refines: [volume_binding]
+distinct:
+  - {size: {}, states: 186}

@@ -1,0 +1,7 @@
+# The new pods of a Deployment never become ready. It is scaled down meanwhile, passes its deadline, and is rolled back.
+system: scripted
+options: {script: stuck-rollout, delays: true}
+expected: holds
+refines: [surge]
+distinct:
+  - {size: {}, states: 584}

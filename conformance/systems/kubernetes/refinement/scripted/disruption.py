@@ -1,0 +1,101 @@
+"""A disruption budget and its pods, in the terms of models/disruption.py.
+
+The lowest places are those that are needed, and the next ones are the allowances in the stored status.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import is_healthy, name, uid
+from kubeproof.conformance.systems.kubernetes.scripted.history import Objects, Write
+from kubeproof.conformance.systems.kubernetes.scripted.rules.readiness import covered
+from kubeproof.models import disruption as spec
+
+BUDGETS, SERVER = "poddisruptionbudgets", "server"
+
+
+class Disruption(Abstraction):
+    """Pods are known by their names, as in `disruptedPods`."""
+
+    specification, kinds = spec.disruption, ("pods", BUDGETS)
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._budgets = self.versions(BUDGETS)
+        self._healthy: set[str] = set()
+        self._disrupted: set[str] = set()
+        self._keepers: dict[int, str] = {}
+        self._allowed = 0
+
+    def leaves_out(self) -> list[str]:
+        is_fixed = len({(uid(budget), budget["metadata"]["generation"]) for budget in self._budgets}) == 1
+        is_covered = is_fixed and isinstance(self._budgets[0]["spec"].get("minAvailable"), int)
+        return [] if is_covered else ["scripts without exactly one disruption budget whose minAvailable is a fixed number"]
+
+    @property
+    def _needed(self) -> int:
+        return int(self._budgets[0]["spec"]["minAvailable"])
+
+    def rigid(self, _elements: Elements) -> Tuples:
+        return {spec.needed: unary(range(self._needed))}
+
+    def fixed(self) -> Elements:
+        return {spec.Place: range(self._needed)}
+
+    def state(self) -> Tuples:
+        return {
+            spec.healthy: unary(self._healthy),
+            spec.disrupted: unary(self._disrupted),
+            spec.allowance: unary(range(self._needed, self._needed + self._allowed)),
+            spec.keeps: [(pod, place) for place, pod in self._keepers.items()],
+        }
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        if isinstance(write := step.what, Write):
+            yield from self._of_budget(write) if write.kind == BUDGETS else self._of_pod(write, step.objects)
+            for place in range(self._needed + self._allowed):
+                if place not in self._keepers and (spare := self._spare()):
+                    self._keepers[place] = spare
+                    yield "keep", {"p": spare, "x": place}
+
+    def _spare(self) -> str:
+        return min(self._healthy - self._disrupted - {*self._keepers.values()}, default="")
+
+    def _of_pod(self, write: Write, objects: Objects) -> Iterator[Proposal]:
+        healthy = {name(pod) for pod in covered(objects, self._budgets[0]) if is_healthy(pod)}
+        yield from (("become_healthy", {"p": pod}) for pod in healthy - self._healthy)
+        for pod in self._healthy - healthy:
+            self._keepers = {place: keeper for place, keeper in self._keepers.items() if keeper != pod}
+            yield "delete" if write.request.path.endswith("/eviction") else "fail", {"p": pod}
+        self._healthy = healthy
+
+    def _of_budget(self, write: Write) -> Iterator[Proposal]:
+        old, self._allowed = self._needed + self._allowed, write.value["status"].get("disruptionsAllowed", 0)
+        new = self._needed + self._allowed
+        if write.request.path.endswith("/eviction"):
+            pod, taken = write.request.path.split("/")[-2], old - 1
+            heir = self._keepers.pop(taken, "")
+            keepers = {place: heir if keeper == pod else keeper for place, keeper in self._keepers.items()}
+            self._keepers = {place: keeper for place, keeper in keepers.items() if keeper}
+            self._disrupted.add(pod)
+            yield from (("read", {"s": SERVER}), ("evict", {"s": SERVER, "p": pod, "x": taken}))
+            return
+        for place in range(new, old):
+            self._keepers.pop(place, None)
+            yield "withdraw", {"x": place}
+        for place in range(old, new):
+            self._keepers[place] = self._spare() or "no pod"
+            yield "allow", {"p": self._keepers[place], "x": place}
+
+
+DISRUPTION = of_scripts(Disruption)

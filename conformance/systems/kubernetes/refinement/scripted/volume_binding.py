@@ -1,0 +1,81 @@
+"""Volumes and claims, in the terms of models/volume_binding.py.
+
+Each reservation is explained as that of a binder which has just observed the volume. So one that overwrites another is rejected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, at, name, uid
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import CLAIMS, VOLUMES, bound_volume, claimant, satisfies
+from kubeproof.models import volume_binding as spec
+
+
+class VolumeBinding(Abstraction):
+    """Volumes by their names, and claims by their UIDs. Both are remembered when they are gone."""
+
+    specification, kinds = spec.volume_binding, (VOLUMES, CLAIMS)
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._created: dict[str, Object] = {}
+        self._reserved: dict[str, str] = {}
+        self._bound: dict[str, str] = {}
+        self._gone: set[str] = set()
+        self._released: set[str] = set()
+
+    def rigid(self, elements: Elements) -> Tuples:
+        pairs = [(volume, claim) for volume in elements[spec.Volume] for claim in elements[spec.Claim]]
+        return {
+            spec.satisfies: [
+                pair for pair in pairs if {*pair} <= self._created.keys() and satisfies(*map(self._created.__getitem__, pair))
+            ]
+        }
+
+    def state(self) -> Tuples:
+        return {
+            spec.reserved: [(volume, claim) for volume, claim in self._reserved.items() if claim],
+            spec.bound: [(claim, volume) for claim, volume in self._bound.items() if volume],
+            spec.gone: unary(self._gone),
+            spec.released: unary(self._released),
+        }
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        if isinstance(write := step.what, Write):
+            yield from self._of_volume(write) if write.kind == VOLUMES else self._of_claim(write)
+
+    def _of_volume(self, write: Write) -> Iterator[Proposal]:
+        volume, was, claim = name(write.value), claimant(write.old), claimant(write.value)
+        self._created.setdefault(volume, write.value)
+        self._reserved[volume] = claim
+        if claim and claim != was:
+            yield from (("observe", {"b": write.actor, "v": volume}), ("reserve", {"b": write.actor, "v": volume, "c": claim}))
+        elif was and not claim:
+            yield "unreserve", {"v": volume, "c": was, "w": self._bound.get(was) or volume}
+        if at(write.value, "status", "phase") == "Released" and volume not in self._released:
+            self._released.add(volume)
+            yield "release", {"v": volume, "c": claim}
+
+    def _of_claim(self, write: Write) -> Iterator[Proposal]:
+        claim = uid(write.value)
+        self._created.setdefault(claim, write.value)
+        self._bound[claim] = bound_volume(write.value)
+        if self._bound[claim] != bound_volume(write.old):
+            yield "complete", {"c": claim, "v": self._bound[claim]}
+        if write.new is None:
+            self._gone.add(claim)
+            yield "delete", {"c": claim}
+
+
+VOLUME_BINDING = of_scripts(VolumeBinding)

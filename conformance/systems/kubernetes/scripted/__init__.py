@@ -1,0 +1,10 @@
+"""Explores the processes of impl/ as they run in `kubeproof serve`: with their own informers, work queues and caches.
+
+Such processes cannot be exported and restored, so this is stateless model checking (Godefroid, VeriSoft, 1997): a script is
+executed again from its beginning for each choice of faults. The number of faults in one execution is bounded.
+
+- script: what users do. scripts/ has those that ship.
+- execution: runs a script with some faults, and notes where others could have happened.
+- history, rules/: what has happened in an execution, and the properties that are checked on each write.
+- model: the executions as a state space.
+"""

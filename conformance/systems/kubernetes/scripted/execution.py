@@ -1,0 +1,335 @@
+"""Executes a script with the given faults, checks its rules, and notes where a further fault could have happened.
+
+Without a fault, each action of the user comes when all processes have nothing to do, and all events arrive at once.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from copy import copy
+from dataclasses import replace
+from functools import partial
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes import sentences
+from kubeproof.conformance.systems.kubernetes.scripted.history import CLOUD, CONVERGED, History, Objects, Rule, Write
+from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
+from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Change, Converge, Script, Send, Wait
+from kubeproof.conformance.systems.kubernetes.scripted.server import Api, actor_of
+from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE, Connection
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.watch import Watch
+from kubeproof.impl.client.process import Running
+from kubeproof.impl.client.requests import collection_of
+from kubeproof.impl.cloud import Cloud
+from kubeproof.impl.cloud.calls import Change as CloudChange
+from kubeproof.impl.cloud.calls import Read
+from kubeproof.impl.cloud.cloud import Refusal
+from kubeproof.impl.node import Machine
+
+START = 1_767_225_600.0
+"""2026-01-01T00:00:00Z"""
+RACE, CRASH, ERROR = "race", "crash", "error"
+"""The faults of requests: the user's next action comes first, the sender crashes afterwards, or it fails without an effect."""
+CAUGHT_UP = "catch up"
+"""The step after which all caches have the present state."""
+QUIESCENT = "processes_become_idle"
+"""The property that is violated if processes never run out of work."""
+PASSES_MAX = 500
+RETRIES_S = 0.5
+"""Retries that are due within this time belong to the work that an action causes."""
+FAILED = Response(500, {"kind": "Status", "code": 500, "message": "etcdserver: request timed out"})
+NO_EVENTS = Response(403, {"kind": "Status", "code": 403, "message": "Events are not stored"})
+
+
+class Fault(NamedTuple):
+    """A fault at one of the points of an execution, which are numbered in their order."""
+
+    point: int
+    name: str
+
+
+class Step(NamedTuple):
+    """A write, a fault, or another event, with the objects after it and the rules that it has kept and violated."""
+
+    name: str
+    what: Write | str
+    objects: Objects
+    kept: frozenset[str] = frozenset()
+    violated: frozenset[str] = frozenset()
+
+    @property
+    def sentence(self) -> str:
+        """Who has done what to which object."""
+        if isinstance(self.what, str):
+            return self.what
+        return sentences.sentence(self.what.actor, [sentences.of_change(self.what.old, self.what.new)])
+
+
+class _Crashed(Exception):
+    """The process that is working crashes."""
+
+
+class _Violated(Exception):
+    """The execution ends, as a rule is violated."""
+
+
+class _Cloud(Cloud):
+    """A cloud whose calls pass through the execution, so that a pass of a controller is several steps."""
+
+    def __init__(self, call: Callable[[Read | CloudChange, Callable[[], Any]], Any]) -> None:
+        super().__init__()
+        self._call = call
+
+    def answer(self, call: Read | CloudChange, now: float) -> Any:
+        return self._call(call, partial(super().answer, call, now))
+
+
+class Execution:
+    """The execution of the actions after a `setup`, or of the setup itself if there is none.
+
+    `offers` has the faults of the `kinds` that could follow the given `faults`, by the number of steps before them.
+    """
+
+    def __init__(
+        self, script: Script, setup: Execution | None = None, kinds: Collection[str] = (), faults: Sequence[Fault] = ()
+    ) -> None:
+        self.steps: list[Step] = []
+        self.offers: defaultdict[int, list[Fault]] = defaultdict(list)
+        self._script, self._is_setup = script, setup is None
+        self._kinds, self._faults, self._points = kinds, deque(faults), 0
+        self._actions = deque(script.setup if setup is None else script.actions)
+        self._rules = () if setup is None else script.rules
+        self.history = self._history(setup)
+        self._api: Api = Api(self.history, setup._api.transactions if setup else (), self._before_access, self._written)
+        self._starts = starts(script, self.history)
+        self._processes: dict[str, Running] = {}
+        self._connections: dict[str, list[Connection]] = {}
+        self._faulty: dict[Connection, tuple[int, str]] = {}
+        """Each faulty watch recovers when so many actions are left. The text names it."""
+        self._delivered: set[Connection] = set()
+        """The watches that have had their chance of a fault during the present action."""
+        self._is_reading = self._is_converging = False
+        with suppress(_Violated):
+            self._run()
+
+    def _history(self, setup: Execution | None) -> History:
+        cloud = _Cloud(self._call_cloud)
+        if setup is None:
+            return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
+        old, cloud.state = setup.history, setup.history.cloud.state
+        machines = {node: _copy(machine) for node, machine in old.machines.items()}
+        return replace(old, cloud=cloud, machines=machines, states=[*old.states], writes=[*old.writes])
+
+    # ---- the script
+
+    def _run(self) -> None:
+        if self._is_setup:
+            self._api.bootstrap()
+        for name in self._starts:
+            self._start(name)
+        self._work()
+        while self._actions:
+            self._delivered.clear()
+            self._act(self._actions.popleft())
+            self._work()
+            self._recover([each for each, (left, _) in self._faulty.items() if left >= len(self._actions)])
+
+    def _act(self, action: Action) -> None:
+        match action:
+            case Send():
+                for make in action.requests:
+                    self._send_as_user(make(self.history.objects))
+            case Wait():
+                self._note("wait", f"{action.seconds:g} s begin to pass")
+                self._pass(action.seconds)
+            case Change():
+                action.apply(self.history)
+                self._note("change", action.sentence)
+            case Converge():
+                self._is_converging = True
+                self._recover([*self._faulty])
+                self._pass(action.seconds)
+                self._note(CONVERGED, "the cluster has converged", CONVERGED)
+                self._is_converging = False
+
+    def _send_as_user(self, request: Request) -> None:
+        read, self.history.read = self.history.read, len(self.history.writes)
+        response = self._api.handle(request)
+        self.history.read = read  # it may have come in the midst of another request
+        if response.code >= 400:
+            rejected = sentences.of_request(request, response)
+            assert rejected is not None
+            assert not self._is_setup, response.body["message"]
+            self._note("rejection", sentences.sentence("user", [rejected]))
+
+    def _recover(self, connections: Sequence[Connection]) -> None:
+        for connection in connections:
+            _, name = self._faulty.pop(connection)
+            self._note("recovery", f"{name} {'delivers its events' if connection.fault == DELAY else 'ends'}")
+            connection.recover()
+        if connections:
+            self._work()
+        if not self._faulty:
+            self._catch_up()
+
+    def _catch_up(self) -> None:
+        if self.history.observed < len(self.history.writes):
+            self.history.observed = len(self.history.writes)
+            self._note(CAUGHT_UP, "all informers have observed all writes")
+
+    # ---- processes
+
+    def _start(self, name: str) -> None:
+        for connection in self._connections.get(name, ()):
+            connection.close()
+            self._faulty.pop(connection, None)
+        self._connections[name] = []
+        self._processes[name] = self._starts[name](partial(self._send, name), lambda: None)
+
+    def _pass(self, seconds: float) -> None:
+        end = self.history.now + seconds
+        while self.history.now < end:
+            self.history.now = max(self.history.now, min([end, *self._times()]))
+            self._work()
+            if not self._faulty:
+                self._catch_up()
+
+    def _times(self) -> Iterator[float]:
+        return (time for process in self._processes.values() if (time := process.next_time()) is not None)
+
+    def _work(self) -> None:
+        """Let the processes work until nothing is due but what waits for a later time."""
+        end = self.history.now + RETRIES_S
+        if SCHEDULER in self._processes:  # it looks at the time without being notified
+            self._processes[SCHEDULER].update(self.history.now)
+            self._sync(SCHEDULER)
+        for _ in range(PASSES_MAX):
+            if busy := next((name for name, process in self._processes.items() if process.update(self.history.now)), None):
+                self._sync(busy)
+            elif (time := min(self._times(), default=end)) < end:
+                self.history.now = max(self.history.now, time)
+            else:
+                return
+        self.steps.append(Step("livelock", "the processes still work", self.history.objects, violated=frozenset([QUIESCENT])))
+        raise _Violated
+
+    def _sync(self, name: str) -> None:
+        self._is_reading = False
+        try:
+            for _ in self._processes[name].sync(self.history.now):
+                pass
+        except _Crashed:
+            self._start(name)
+
+    # ---- requests
+
+    def _send(self, process: str, request: Request) -> Response:
+        """Serve a request of a process."""
+        if "/events" in request.path and request.method != "GET":
+            return NO_EVENTS
+        if "watch" in request.query:
+            return self._watch(process, request)
+        subject, writes = _subject(request), len(self.history.writes)
+        if not self._is_reading:
+            self.history.read, self._is_reading = writes, request.method == "GET"
+        if self._choose(process, subject, {ERROR: f"{request.method} {request.path} of {process} fails with status 500"}):
+            return FAILED
+        response = self._api.handle(request)
+        if len(self.history.writes) > writes:
+            self._may_crash(process, subject)
+        return response
+
+    def _watch(self, process: str, request: Request) -> Response:
+        response, kind = self._api.handle(request), collection_of(request.path)[0].plural
+        name = f"the watch of {process} on {kind}"
+
+        def choose(connection: Connection) -> str:
+            if connection in self._delivered:
+                return ""
+            self._delivered.add(connection)
+            faults = {DELAY: f"{name} is delayed", EXPIRE: f"{name} falls behind", DISCONNECT: f"{name} is cut off"}
+            if fault := self._choose(process, kind, faults):
+                self._faulty[connection] = max(0, len(self._actions) - 1), name
+            return fault
+
+        if not isinstance(response.body, Watch):
+            return response
+        self._connections[process].append(Connection(response.body, choose))
+        return response._replace(body=self._connections[process][-1])
+
+    def _call_cloud(self, call: Read | CloudChange, answer: Callable[[], Any]) -> Any:
+        process = "cloud-controller-manager"
+        self._may_race(process, CLOUD, f"{process} calls {call}")
+        if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}):
+            return Refusal("the cloud is unavailable")
+        before, result = self.history.cloud.state.resources, answer()
+        if self.history.cloud.state.resources != before:
+            self._note("call", f"{process} calls {call}", CLOUD, call)
+            self._may_crash(process, CLOUD)
+        return result
+
+    def _before_access(self, request: Request) -> None:
+        if self._kinds:
+            stored = f"the API server accesses the store for {request.method} {request.path} of {actor_of(request)}"
+            self._may_race(request.headers["user-agent"], _subject(request), stored)
+
+    def _written(self, write: Write) -> None:
+        self._note("write", write, write.kind, write)
+
+    # ---- faults
+
+    def _may_race(self, process: str, subject: str, before: str) -> None:
+        action = self._actions[0] if self._actions else None
+        can_race = isinstance(action, Send) and action.may_race
+        if can_race and self._choose(process, subject, {RACE: f"the user acts just before {before}"}):
+            self._act(self._actions.popleft())
+
+    def _may_crash(self, process: str, subject: str) -> None:
+        if self._choose(process, subject, {CRASH: f"{process} crashes and restarts"}):
+            raise _Crashed
+
+    def _choose(self, process: str, subject: str, faults: dict[str, str]) -> str:
+        """Pass a point at which these faults are possible, each with its sentence. Returns the one that happens, or ""."""
+        script = self._script
+        is_supporting = process.startswith(KUBELET) and any((script.controllers, script.scheduler, script.cloud_controllers))
+        possible = [name for name in faults if name in self._kinds]
+        if not possible or is_supporting or self._is_converging or (script.disturbed and subject not in script.disturbed):
+            return ""
+        self._points += 1
+        if not self._faults:
+            self.offers[len(self.steps)] += [Fault(self._points, name) for name in possible]
+        elif self._faults[0].point == self._points:
+            name = self._faults.popleft().name
+            self._note(name, faults[name])
+            return name
+        return ""
+
+    # ---- rules
+
+    def _note(self, name: str, what: Write | str, kind: str = "", argument: object = None) -> None:
+        """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""
+        rules: Sequence[Rule] = () if self._faults else [rule for rule in self._rules if kind in rule.kinds]
+        outcomes = {rule.id: rule.holds(argument, self.history) for rule in rules}
+        kept, violated = (frozenset([id_ for id_, outcome in outcomes.items() if outcome is wanted]) for wanted in (True, False))
+        self.steps.append(Step(name, what, self.history.objects, kept, violated))
+        if violated:
+            raise _Violated
+
+
+def _subject(request: Request) -> str:
+    """Return the kind of a request's object, with the subresource if there is one. Discovery has no kind."""
+    if request.path.count("/") < (3 if request.path.startswith("/api/") else 4):
+        return ""
+    resource, namespace = collection_of(request.path)
+    _, _, subresource = request.path.removeprefix(resource.path(namespace)).removeprefix("/").partition("/")
+    return f"{resource.plural}/{subresource}".removesuffix("/")
+
+
+def _copy(machine: Machine) -> Machine:
+    """Return a machine with the same containers, which are immutable."""
+    other = copy(machine)
+    other.pods, other.admitted = dict(machine.pods), dict(machine.admitted)
+    return other

@@ -1,0 +1,109 @@
+"""The executions of a script as a state space. A state is a position in the execution with some faults."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.explore.system import Event, Message, Model, Property
+from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, QUIESCENT, RACE, Execution, Fault, Step
+from kubeproof.conformance.systems.kubernetes.scripted.script import Script
+from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
+
+FAULTS = "faults"
+
+
+class Position(NamedTuple):
+    """The state after so many steps of the execution with these faults, with the rules that the last step kept and violated."""
+
+    faults: tuple[Fault, ...] = ()
+    steps: int = 0
+    kept: frozenset[str] = frozenset()
+    violated: frozenset[str] = frozenset()
+
+
+class Executions:
+    """The system. Its one component is the whole cluster."""
+
+    def __init__(self, script: Script, kinds: frozenset[str], faults_max: int) -> None:
+        self.script, self._kinds, self._faults_max = script, kinds, faults_max
+        self._done: dict[tuple[Fault, ...], tuple[list[Step], dict[int, list[Fault]]]] = {}
+
+    @cached_property
+    def setup(self) -> Execution:
+        """The execution of the setup."""
+        return Execution(self.script)
+
+    def steps(self, faults: tuple[Fault, ...]) -> list[Step]:
+        """Return the steps of the execution with these faults."""
+        if faults not in self._done:
+            with without_collector():
+                execution = Execution(self.script, self.setup, self._kinds, faults)
+            self._done[faults] = execution.steps, execution.offers
+        return self._done[faults][0]
+
+    def initial(self) -> tuple[Position]:
+        """Return the state after the setup."""
+        return (Position(),)
+
+    def events(self, _component: int, state: Any) -> Iterator[Event]:
+        """Yield the next step of the execution, and the faults that may come in its place."""
+        for step in self.steps(state.faults)[state.steps :][:1]:
+            yield Event(step.name)
+        yield from (Event(fault.name, fault) for fault in self._done[state.faults][1].get(state.steps, ()))
+
+    def step(self, _component: int, state: Any, event: Event) -> system.Step:
+        """Take the next step, or a fault."""
+        faults = (*state.faults, event.argument) if event.argument else state.faults
+        if len(faults) > self._faults_max:
+            return system.Step(state, beyond=FAULTS)
+        step = self.steps(faults)[state.steps]
+        return system.Step(Position(faults, state.steps + 1, step.kept, step.violated))
+
+    def receive(self, _component: int, _state: Any, _message: Message) -> None:
+        """There are no messages."""
+
+    def describe(self, state: Position) -> str:
+        """Return the step that has led to a state."""
+        return self.steps(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
+
+
+def model(
+    script: str = "replica-set",
+    faults: int = 1,
+    *,
+    races: bool = False,
+    delays: bool = False,
+    breaks: bool = False,
+    crashes: bool = False,
+    errors: bool = False,
+) -> Model:
+    """Build the model of a script. An execution has at most so many `faults`, of the kinds that are switched on."""
+    chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
+    executions = Executions(SCRIPTS[script](), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults)
+    rules = {rule.id: rule.sentence for rule in executions.script.rules}
+    idle = {QUIESCENT: "The processes run out of work when nothing changes."}
+    return Model(
+        executions,
+        ("cluster",),
+        messages_max=0,
+        always=tuple([_never_violated(id_, sentence) for id_, sentence in (rules | idle).items()]),
+        sometimes=tuple(map(_tested, rules)),
+        describe=executions.describe,
+        bounds={FAULTS: faults},
+    )
+
+
+def _never_violated(id_: str, sentence: str) -> Property:
+    return Property(id_, sentence, lambda state: id_ not in state.violated)
+
+
+def _tested(id_: str) -> Property:
+    return Property(f"{id_}_is_tested", f"A step could have violated {id_}.", lambda state: id_ in state.kept)
+
+
+vars(model)["choices"] = {"script": tuple(SCRIPTS)}

@@ -1,0 +1,119 @@
+"""The objects that scripts create, and requests that many of them send."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted import fields
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
+from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, together
+from kubeproof.impl.client.requests import (
+    NAMESPACES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    PODS,
+    SERVICE_ACCOUNTS,
+    Resource,
+)
+
+HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+WEB = {"app": "web"}
+DRIVER = "disk.example.com"
+ACCOUNT = create(SERVICE_ACCOUNTS, "default")
+"""Pods need it."""
+
+
+def namespace(name: str, **labels: str) -> Send:
+    """Return the creation of a namespace in which pods can be created."""
+    return together(create(NAMESPACES, name, metadata={"labels": labels}), create(SERVICE_ACCOUNTS, f"{name}/default"))
+
+
+def node(name: str, labels: Object | None = None, allocatable: Object | None = None, **spec: Any) -> Send:
+    """Return the creation of a node that is ready, without the taint that admission adds."""
+    status = {
+        "allocatable": {"cpu": "4", "memory": "4Gi", "pods": "20"} | (allocatable or {}),
+        "conditions": [{"type": "Ready", "status": "True"}],
+    }
+    new = create(NODES, name, metadata={"labels": {HOSTNAME: name} | (labels or {})}, spec=spec, status=status)
+    return together(new, patch(NODES, name, spec={"taints": spec.get("taints")}))
+
+
+def container(image: str = "app", name: str = "app", **requests: str) -> Object:
+    """Return a container with its requests. Its image says how it behaves (impl/node/images.py)."""
+    return {"name": name, "image": image, "resources": {"requests": requests}}
+
+
+def pod(name: str, labels: Object | None = None, metadata: Object | None = None, **spec: Any) -> Send:
+    """Return the creation of a pod."""
+    return create(PODS, name, metadata={"labels": labels or {}} | (metadata or {}), spec={"containers": [container()]} | spec)
+
+
+def template(image: str = "app", **spec: Any) -> Object:
+    """Return a template whose pods are on the node `a`, so that they need no scheduler."""
+    return {"metadata": {"labels": WEB}, "spec": {"containers": [container(image)], "nodeName": "a"} | spec}
+
+
+def workload(resource: Resource, name: str = "web", **spec: Any) -> Send:
+    """Return the creation of a workload."""
+    return create(resource, name, spec={"selector": {"matchLabels": WEB}, "template": template()} | spec)
+
+
+def new_image(resource: Resource, image: str) -> Send:
+    """Return the change of the template of the workload `web`."""
+    return patch(resource, "web", spec={"template": {"spec": {"containers": [container(image)]}}})
+
+
+def scale(resource: Resource, replicas: int) -> Send:
+    """Return the change of the replicas of the workload `web`."""
+    return patch(resource, "web", spec={"replicas": replicas})
+
+
+def report(name: Name, ready: str = "True", phase: str = "Running") -> Send:
+    """Return a kubelet's report about a pod."""
+    return patch(PODS, name, status={"phase": phase, "conditions": [{"type": "Ready", "status": ready}]})
+
+
+def remove(name: Name) -> Send:
+    """Return the deletion of a pod without a grace period."""
+    return delete(PODS, name, gracePeriodSeconds=0)
+
+
+def nth_pod(number: int) -> Callable[[Objects], str]:
+    """Return the name of a pod, by its place among all in the order of their creation."""
+    return lambda objects: next(map(fields.name, objects.all("pods")[number:]), "absent")
+
+
+def metadata_of(resource: Resource, name: str, field: str) -> Callable[[Objects], str]:
+    """Return a field of the metadata that an object has when a request is sent."""
+    return lambda objects: fields.at(objects.get(resource.plural, name), "metadata", field) or "0"
+
+
+def owner(resource: Resource, kind: str, name: str, **flags: bool) -> Object:
+    """Return an owner reference."""
+    version = resource.group_version.removeprefix("/apis/").removeprefix("/api/")
+    return {"apiVersion": version, "kind": kind, "name": name, "uid": metadata_of(resource, name, "uid"), **flags}
+
+
+def claim_spec(size: str = "1Gi", mode: str = "ReadWriteOnce", **spec: Any) -> Object:
+    """Return the specification of a claim."""
+    return {"accessModes": [mode], "resources": {"requests": {"storage": size}}, "storageClassName": ""} | spec
+
+
+def claim(name: str, size: str = "1Gi", mode: str = "ReadWriteOnce", **spec: Any) -> Send:
+    """Return the creation of a claim."""
+    return create(PERSISTENT_VOLUME_CLAIMS, name, spec=claim_spec(size, mode, **spec))
+
+
+def volume(name: str, size: str = "1Gi", mode: str = "ReadWriteOnce", labels: Object | None = None, **spec: Any) -> Send:
+    """Return the creation of a volume, which is a disk of a cloud unless it has a `hostPath`."""
+    source = {} if "hostPath" in spec else {"csi": {"driver": DRIVER, "volumeHandle": name}}
+    spec = {"accessModes": [mode], "capacity": {"storage": size}} | source | spec
+    return create(PERSISTENT_VOLUMES, name, metadata={"labels": labels or {}}, spec=spec)
+
+
+def uses(*claims: str) -> list[Object]:
+    """Return the volumes of a pod that uses these claims."""
+    return [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]

@@ -1,0 +1,36 @@
+"""Starts the processes of a script. None of them has a documented bug."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.scripted.script import Script
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Handle, Running, Start
+from kubeproof.impl.cloud import USER_AGENT
+from kubeproof.impl.node import NO_BUGS, Kubelet, Machine
+from kubeproof.impl.node.kubelet import pods_controller
+from kubeproof.impl.scheduler import SchedulerProcess
+from kubeproof.impl.scheduler.bugs import NO_BUGS as NO_SCHEDULER_BUGS
+
+SCHEDULER, KUBELET = "kube-scheduler", "kubelet/"
+
+
+def starts(script: Script, history: History) -> dict[str, Start]:
+    """Return the function that starts each process, by the name of the process."""
+    found: dict[str, Start] = {}
+    if script.controllers:
+        found["kube-controller-manager"] = partial(ControllerManager, script.controllers)
+    if script.cloud_controllers:
+        found[USER_AGENT] = partial(ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT)
+    if script.scheduler:
+        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler, bugs=NO_SCHEDULER_BUGS)
+    for node, machine in history.machines.items():
+        found[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
+    return found
+
+
+def _without_heartbeats(machine: Machine, handle: Handle, notify: Callable[[], None]) -> Running:
+    return ControllerManager((pods_controller(machine, NO_BUGS),), handle, notify, KUBELET + machine.name)

@@ -1,0 +1,142 @@
+"""Rules about the API server: concurrent writes, deletions, and admission."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+    amount,
+    at,
+    finalizers,
+    has_ended,
+    is_deleted,
+    items,
+    labels,
+    name,
+    namespace,
+    node_of,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
+
+KINDS = "configmaps", "pods", "replicasets"
+
+
+def _is_about(write: Write) -> bool:
+    """Whether the request names the object that it has changed, and not only causes the change."""
+    return f"/{write.kind}/{name(write.value)}/" in f"{write.request.path}/"
+
+
+@on(*KINDS)
+def preconditions_are_kept(write: Write, _history: History) -> bool | None:
+    """A request that names a UID or a resource version changes no object that has another."""
+    body = write.body
+    if write.old is None or not _is_about(write) or not isinstance(body, dict):
+        return None
+    named = body.get("preconditions") or at(body, "deleteOptions", "preconditions") or body.get("metadata") or {}
+    checked = ("uid",) if is_deleted(write.old) else ("uid", "resourceVersion")  # a deletion may be two writes
+    wanted = {field: named[field] for field in checked if field in named}
+    return wanted.items() <= write.old["metadata"].items() if wanted else None
+
+
+@on(*KINDS)
+def no_update_is_lost(write: Write, _history: History) -> bool | None:
+    """A request that does not replace an object keeps the labels that it does not name, and its UID."""
+    replaces = write.request.method == "PUT" and write.request.path.endswith(name(write.value))
+    if write.old is None or write.new is None or replaces:
+        return None
+    others = {key: value for key, value in labels(write.old).items() if f'"{key}"'.encode() not in write.request.body}
+    return others.items() <= labels(write.new).items() and uid(write.old) == uid(write.new)
+
+
+@on("pods", "replicasets")
+def status_and_spec_are_apart(write: Write, _history: History) -> bool | None:
+    """A write of the status leaves the spec alone, and the generation rises with each change of the spec but a binding."""
+    if write.old is None or write.new is None or write.request.path.endswith("/binding"):
+        return None
+    if write.old["spec"] == write.new["spec"]:
+        return True
+    has_risen = bool(write.new["metadata"]["generation"] > write.old["metadata"]["generation"])
+    return has_risen and not write.request.path.endswith("/status")
+
+
+@on("pods")
+def bound_once(write: Write, _history: History) -> bool | None:
+    """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate."""
+    if write.old is None or node_of(write.old) == node_of(write.value):
+        return None
+    return not node_of(write.old) and not is_deleted(write.old) and not at(write.old, "spec", "schedulingGates")
+
+
+@on(*KINDS)
+def deletions_wait(write: Write, _history: History) -> bool | None:
+    """A deletion is never taken back, and an object stays while it has a finalizer or a grace period."""
+    if write.old is None or not (is_deleted(write.old) or is_deleted(write.new)):
+        return None
+    if write.new is not None:
+        return is_deleted(write.new) and (not is_deleted(write.old) or {*finalizers(write.new)} <= {*finalizers(write.old)})
+    if write.request.method in ("PUT", "PATCH"):
+        has_none = "finalizers" in write.body["metadata"] and not write.body["metadata"]["finalizers"]
+        return has_none and is_deleted(write.old) and not at(write.old, "metadata", "deletionGracePeriodSeconds")
+    is_running = bool(node_of(write.old)) and not has_ended(write.old)
+    return not finalizers(write.old) and (not is_running or write.body.get("gracePeriodSeconds") == 0)
+
+
+def usage(objects: Objects, resource: str) -> Fraction:
+    """Return how much the objects use of a resource of a quota."""
+    pods = [pod for pod in objects.all("pods") if not has_ended(pod)]
+    if resource.startswith("requests."):
+        containers = [container for pod in pods for container in pod["spec"]["containers"]]
+        return Fraction(sum(amount(at(each, "resources", "requests", resource.removeprefix("requests."))) for each in containers))
+    counted = pods if resource == "pods" else objects.all(resource)
+    return Fraction(sum(namespace(value) == "default" for value in counted))
+
+
+@on("pods", "configmaps")
+def quotas_are_kept(write: Write, history: History) -> bool | None:
+    """No object is created beyond a ResourceQuota."""
+    limits = [limit for quota in history.objects.all("resourcequotas") for limit in quota["spec"]["hard"].items()]
+    return all(usage(history.objects, resource) <= amount(hard) for resource, hard in limits) if write.creates else None
+
+
+@converged
+def quotas_show_the_usage(history: History) -> bool:
+    """The status of a ResourceQuota has what the objects use."""
+    quotas = history.objects.all("resourcequotas")
+    used = [(resource, at(quota, "status", "used", resource)) for quota in quotas for resource in quota["spec"]["hard"]]
+    return all(amount(shown) == usage(history.objects, resource) for resource, shown in used)
+
+
+@on("services")
+def addresses_are_unique(_write: Write, history: History) -> bool:
+    """No two Services have the same cluster IP or the same node port."""
+    specs = [service["spec"] for service in history.objects.all("services")]
+    taken = [spec["clusterIP"] for spec in specs] + [
+        port["nodePort"] for spec in specs for port in spec["ports"] if "nodePort" in port
+    ]
+    return len(taken) == len({*taken})
+
+
+@on("pods", "configmaps")
+def namespaces_are_open(write: Write, history: History) -> bool | None:
+    """An object is created only in a namespace that existed, and was not being deleted, when the request arrived."""
+    return (
+        any(not is_deleted(state.get("namespaces", namespace(write.value))) for state in history.fresh) if write.creates else None
+    )
+
+
+@on("pods")
+def pods_are_admissible(write: Write, history: History) -> bool | None:
+    """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist."""
+    if not write.creates:
+        return None
+    objects, spec, within = history.objects, write.value["spec"], namespace(write.value)
+    ranges = [limit for found in objects.all("limitranges") if namespace(found) == within for limit in found["spec"]["limits"]]
+    sizes = [amount(at(container, "resources", "limits", "cpu")) for container in spec["containers"]]
+    is_within = all(amount(limit["min"]["cpu"]) <= size <= amount(limit["max"]["cpu"]) for limit in ranges for size in sizes)
+    containers = spec["containers"] + items(spec, "initContainers")
+    is_privileged = spec.get("hostNetwork") or any(at(container, "securityContext", "privileged") for container in containers)
+    is_guarded = "pod-security.kubernetes.io/enforce" in labels(objects.get("namespaces", within))
+    priority = at(objects.get("priorityclasses", spec["priorityClassName"]), "value") if "priorityClassName" in spec else 0
+    has_account = objects.get("serviceaccounts", spec["serviceAccountName"], within) is not None
+    return is_within and not (is_privileged and is_guarded) and has_account and spec["priority"] == priority

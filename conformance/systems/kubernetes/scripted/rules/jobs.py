@@ -1,0 +1,135 @@
+"""Rules about Jobs and CronJobs."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+    Object,
+    at,
+    condition,
+    controller,
+    finalizers,
+    has,
+    has_ended,
+    is_active,
+    items,
+    labels,
+    name,
+    seconds,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write, converged, on
+
+JOBS, CRON_JOBS = "job-controller", "cronjob-controller"
+INDEX = "batch.kubernetes.io/job-completion-index"
+
+
+def _ever(history: History, job: str) -> list[Object]:
+    """Return the last state of each pod that a Job has ever had."""
+    pods = [write.value for write, _ in history.writes if write.kind == "pods" and controller(write.value) == job]
+    return [*{uid(pod): pod for pod in pods}.values()]
+
+
+def _in_phase(pods: list[Object], phase: str) -> list[Object]:
+    return [pod for pod in pods if at(pod, "status", "phase") == phase]
+
+
+def _is_finished(job: Object) -> bool:
+    return has(job, "Complete") or has(job, "Failed")
+
+
+def _started(write: Write, history: History) -> list[Object]:
+    """Return the versions of the Job that has created a pod by this write. There are none for other writes."""
+    return history.versions("jobs", controller(write.value)) if write.actor == JOBS and write.creates else []
+
+
+@on("pods")
+def parallelism_is_kept(write: Write, history: History) -> bool | None:
+    """A Job that is not suspended runs at most `parallelism` pods. With the policy Failed, terminating pods count, too."""
+    if not (versions := _started(write, history)):
+        return None
+    waits = versions[0]["spec"]["podReplacementPolicy"] == "Failed"
+    pods = history.objects.controlled("pods", uid(versions[0]))
+    running = sum(not has_ended(pod) if waits else is_active(pod) for pod in pods)
+    return any(running <= job["spec"]["parallelism"] and not job["spec"]["suspend"] for job in versions)
+
+
+@on("pods")
+def completions_not_exceeded(write: Write, history: History) -> bool | None:
+    """A Job starts no pod for a completion or an index that another pod works on or has done."""
+    if not (versions := _started(write, history)):
+        return None
+    pods, completions = _ever(history, uid(versions[0])), versions[0]["spec"].get("completions")
+    if completions is None:
+        return not _in_phase(history.recent[0].controlled("pods", uid(versions[0])), "Succeeded")
+    useful = [*filter(is_active, pods), *_in_phase(pods, "Succeeded")]
+    indexes = [int(labels(pod)[INDEX]) for pod in useful if INDEX in labels(pod)]
+    return len(useful) <= completions and len(indexes) == len({*indexes}) and max(indexes, default=0) < completions
+
+
+@on("pods")
+def backoff_limit_is_kept(write: Write, history: History) -> bool | None:
+    """A Job starts no pod after more failures than backoffLimit, or than backoffLimitPerIndex of the same index."""
+    if not (versions := _started(write, history)):
+        return None
+    spec, failed = versions[0]["spec"], _in_phase(history.recent[0].controlled("pods", uid(versions[0])), "Failed")
+    of_index = [pod for pod in failed if labels(pod).get(INDEX) == labels(write.value).get(INDEX)]
+    return bool(len(failed) <= spec["backoffLimit"] and len(of_index) <= spec.get("backoffLimitPerIndex", len(failed)))
+
+
+@on("jobs")
+def jobs_end_as_counted(write: Write, history: History) -> bool | None:
+    """A Job ends when no pod runs and each success is counted once. It is complete only with enough successes."""
+    job = write.value
+    if write.old is None or _is_finished(write.old) or not _is_finished(job):
+        return None
+    pods, spec, status = _ever(history, uid(job)), job["spec"], job["status"]
+    succeeded, failed = len(_in_phase(pods, "Succeeded")), len(_in_phase(pods, "Failed"))
+    is_counted = status.get("succeeded", 0) == succeeded and status.get("failed", 0) <= failed and all(map(has_ended, pods))
+    if has(job, "Complete"):
+        return is_counted and (succeeded >= spec.get("completions", 1) or "successPolicy" in spec)
+    has_reason = spec.keys() & {"activeDeadlineSeconds", "podFailurePolicy", "backoffLimitPerIndex"}
+    return is_counted and (bool(has_reason) or failed == status.get("failed", 0) > spec["backoffLimit"])
+
+
+@converged
+def jobs_end(history: History) -> bool:
+    """Each Job has ended, and has taken its finalizer from all pods."""
+    return all(map(_is_finished, history.objects.all("jobs"))) and not any(map(finalizers, history.objects.all("pods")))
+
+
+@on("jobs")
+def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
+    """A Job is deleted no earlier than ttlSecondsAfterFinished after its end."""
+    if write.actor != "ttl-after-finished-controller" or not write.deletes:
+        return None
+    jobs = [job for state in history.fresh if (job := state.with_uid("jobs", uid(write.value))) and _is_finished(job)]
+    ends = [(condition(job, "Complete") or condition(job, "Failed"), job["spec"]["ttlSecondsAfterFinished"]) for job in jobs]
+    return any(seconds(end["lastTransitionTime"]) + lifetime_s <= history.now for end, lifetime_s in ends)
+
+
+@on("jobs")
+def schedules_are_kept(write: Write, history: History) -> bool | None:
+    """A CronJob that is not suspended starts one Job for a time that has come, beside an active one only if it allows that."""
+    if write.actor != CRON_JOBS or not write.creates:
+        return None
+    job, versions = write.value, history.versions("cronjobs", controller(write.value))
+    is_due = seconds(job["metadata"]["annotations"]["batch.kubernetes.io/cronjob-scheduled-timestamp"]) <= history.now
+    times = sum(other.kind == "jobs" and other.creates and name(other.value) == name(job) for other, _ in history.writes)
+    # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
+    statuses = [other.value["status"] for other, _ in history.writes if other.kind == "cronjobs"]
+    listed = {active["uid"] for status in statuses for active in items(status, "active")}
+    is_alone = all(_is_finished(other) for other in history.objects.all("jobs") if uid(other) in listed)
+    specs = [found["spec"] for found in versions if not found["spec"]["suspend"]]
+    return is_due and times == 1 and any(is_alone or spec["concurrencyPolicy"] == "Allow" for spec in specs)
+
+
+@on("jobs")
+def running_jobs_stay(write: Write, history: History) -> bool | None:
+    """A CronJob deletes a Job only to replace it, or if it has more finished Jobs than its history may have."""
+    if write.actor != CRON_JOBS or not write.deletes:
+        return None
+    specs = [found["spec"] for found in history.versions("cronjobs", controller(write.value))]
+    if not _is_finished(write.value):
+        return any(spec["concurrencyPolicy"] == "Replace" for spec in specs)
+    left = sum(has(job, "Complete") for job in history.objects.controlled("jobs", controller(write.value)))
+    return bool(left >= specs[-1]["successfulJobsHistoryLimit"])

@@ -1,0 +1,128 @@
+"""Rules about what is deleted with something else: dependents, the contents of namespaces, and tokens."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+    Object,
+    finalizers,
+    is_deleted,
+    items,
+    labels,
+    name,
+    namespace,
+    owners,
+    selects,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
+
+COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
+KINDS = "configmaps", "secrets"
+FOREGROUND = "foregroundDeletion"
+
+
+def _owner(objects: Objects, reference: Object) -> Object | None:
+    return objects.with_uid(f"{reference['kind'].lower()}s", reference["uid"])
+
+
+def _is_leaving(owner: Object | None, finalizer: str) -> bool:
+    return owner is None or (is_deleted(owner) and finalizer in finalizers(owner))
+
+
+def _references(objects: Objects, owner: Object) -> dict[str, Object]:
+    """Return the references to an owner, by the UIDs of its dependents."""
+    values = [value for kind in KINDS for value in objects.all(kind)]
+    return {uid(value): reference for value in values for reference in owners(value) if reference["uid"] == uid(owner)}
+
+
+@on(*KINDS)
+def owned_objects_stay(write: Write, history: History) -> bool | None:
+    """The garbage collector deletes an object only if it has owners, all of which are gone or are deleted in the foreground."""
+    if write.actor != COLLECTOR or not write.deletes:
+        return None
+    found = [_owner(history.before, reference) for reference in owners(write.old)]
+    return bool(found) and all(_is_leaving(owner, FOREGROUND) for owner in found)
+
+
+@on(*KINDS)
+def references_stay(write: Write, history: History) -> bool | None:
+    """The garbage collector removes a reference only if its owner is gone or is being deleted."""
+    kept = [reference["uid"] for reference in owners(write.new)]
+    lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
+    if write.actor != COLLECTOR or write.new is None or not lost:
+        return None
+    return all(is_deleted(_owner(history.before, reference)) for reference in lost)
+
+
+@on(*KINDS)
+def owners_wait_for_dependents(write: Write, history: History) -> bool | None:
+    """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it."""
+    removed = {*finalizers(write.old)} - {*finalizers(write.new)}
+    if write.actor != COLLECTOR or not removed:
+        return None
+    # As in Kubernetes, a dependent is overlooked if the collector has not observed it yet.
+    observed, left = _references(history.recent[0], write.value), _references(history.objects, write.value)
+    waited_for = [left[dependent] for dependent in observed.keys() & left.keys()]
+    has_blocker = any(reference.get("blockOwnerDeletion") for reference in waited_for)
+    return removed <= {"orphan", FOREGROUND} and not (waited_for if "orphan" in removed else has_blocker)
+
+
+@converged
+def garbage_is_collected(history: History) -> bool:
+    """No object names an owner that is gone, or waits for the garbage collector."""
+    values = [value for kind in KINDS for value in history.objects.all(kind)]
+    waits = any(is_deleted(value) and {"orphan", FOREGROUND} & {*finalizers(value)} for value in values)
+    return not waits and all(
+        _owner(history.objects, reference) for value in values if not is_deleted(value) for reference in owners(value)
+    )
+
+
+@on("pods", *KINDS)
+def only_deleted_namespaces_are_emptied(write: Write, history: History) -> bool | None:
+    """The namespace controller deletes objects only in a namespace that is being deleted, and pods before all others."""
+    if write.actor != NAMESPACES or not write.deletes:
+        return None
+    has_pods = any(value["kind"] == "Pod" for value in history.objects.within(namespace(write.value)))
+    return is_deleted(history.objects.get("namespaces", namespace(write.value))) and (write.kind == "pods" or not has_pods)
+
+
+@on("namespaces")
+def namespaces_end_empty(write: Write, history: History) -> bool | None:
+    """A namespace is removed only when it has no objects."""
+    return None if write.new else not history.objects.within(name(write.value))
+
+
+@on("secrets")
+def tokens_stay(write: Write, history: History) -> bool | None:
+    """The token of a service account is deleted only if the account is gone."""
+    if write.actor == "user" or not write.deletes:
+        return None
+    annotations = write.value["metadata"]["annotations"]
+    accounts = [state.get("serviceaccounts", annotations["kubernetes.io/service-account.name"]) for state in history.fresh]
+    return any(
+        found is None or annotations.get("kubernetes.io/service-account.uid", uid(found)) != uid(found) for found in accounts
+    )
+
+
+@converged
+def namespaces_are_furnished(history: History) -> bool:
+    """Each namespace has a default service account and the root certificates, and none is still being deleted."""
+    objects = history.objects
+    return all(
+        not is_deleted(found)
+        and objects.get("serviceaccounts", "default", name(found)) is not None
+        and objects.get("configmaps", "kube-root-ca.crt", name(found)) is not None
+        for found in objects.all("namespaces")
+    )
+
+
+@converged
+def roles_aggregate_what_they_select(history: History) -> bool:
+    """An aggregated ClusterRole has the rules of the roles that it selects, and no others."""
+    roles = history.objects.all("clusterroles")
+    for role in roles:
+        selectors = items(role, "aggregationRule", "clusterRoleSelectors")
+        selected = [other for other in roles if any(selects(selector, labels(other)) for selector in selectors)]
+        if selectors and {*map(repr, items(role, "rules"))} != {repr(rule) for other in selected for rule in other["rules"]}:
+            return False
+    return True

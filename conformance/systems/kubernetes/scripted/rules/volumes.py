@@ -1,0 +1,80 @@
+"""Rules about volumes and their claims."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+    Object,
+    amount,
+    at,
+    claims,
+    is_deleted,
+    labels,
+    name,
+    node_of,
+    selects,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write, on
+
+VOLUMES, CLAIMS = "persistentvolumes", "persistentvolumeclaims"
+
+
+def claimant(volume: Object | None) -> str:
+    """Return the UID of the claim that a volume names, or ""."""
+    return at(volume, "spec", "claimRef", "uid") or ""
+
+
+def bound_volume(claim: Object | None) -> str:
+    """Return the name of the volume to which a claim is bound, or ""."""
+    return at(claim, "spec", "volumeName") if at(claim, "metadata", "annotations", "pv.kubernetes.io/bind-completed") else ""
+
+
+def satisfies(volume: Object, claim: Object) -> bool:
+    """Whether a volume has the size, modes, class and labels that a claim requests, and is reserved for no other."""
+    offered, wanted = volume["spec"], claim["spec"]
+    is_named = at(offered, "claimRef", "name") == name(claim) or wanted.get("volumeName") == name(volume)
+    return (
+        amount(offered["capacity"]["storage"]) >= amount(wanted["resources"]["requests"]["storage"])
+        and {*wanted["accessModes"]} <= {*offered["accessModes"]}
+        and offered["volumeMode"] == wanted["volumeMode"]
+        and offered.get("storageClassName", "") == wanted.get("storageClassName", "")
+        and (is_named or selects(wanted.get("selector", {}), labels(volume)))
+        and at(offered, "claimRef", "name") in (None, name(claim))
+    )
+
+
+@on(VOLUMES)
+def volumes_keep_their_claim(write: Write, history: History) -> bool | None:
+    """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another."""
+    was, is_ = claimant(write.old), claimant(write.new)
+    if write.old is None or write.new is None or was == is_:
+        return None
+    if was:
+        return not is_ and at(history.objects.with_uid(CLAIMS, was), "spec", "volumeName") not in (None, name(write.old))
+    return not is_deleted(write.old) and any(satisfies(write.old, claim) for claim in history.versions(CLAIMS, is_))
+
+
+@on(CLAIMS)
+def claims_get_their_own_volume(write: Write, history: History) -> bool | None:
+    """A claim is bound only to a volume that names it."""
+    volume = bound_volume(write.new)
+    return claimant(history.objects.get(VOLUMES, volume)) == uid(write.value) if volume and not bound_volume(write.old) else None
+
+
+@on(VOLUMES)
+def data_is_retained(write: Write, history: History) -> bool | None:
+    """A volume is released or removed only when its claim is gone, and a controller deletes it only with the policy Delete."""
+    is_released = at(write.new, "status", "phase") == "Released"
+    if not (is_released or write.new is None or (write.deletes and write.actor != "user")):
+        return None
+    may_delete = write.actor == "user" or write.value["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
+    claim = history.objects.with_uid(CLAIMS, claimant(write.value))
+    return bound_volume(claim) != name(write.value) and (may_delete or not write.deletes)
+
+
+@on(CLAIMS)
+def claims_in_use_stay(write: Write, history: History) -> bool | None:
+    """A claim is not removed while a pod on a node uses it."""
+    if write.new is not None:
+        return None
+    return any(all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh)

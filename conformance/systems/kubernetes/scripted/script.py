@@ -1,0 +1,115 @@
+"""A script: the processes of a cluster, what its users do one after the other, and the rules that must hold meanwhile."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History, Objects, Rule
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import Resource
+from kubeproof.impl.cloud import Cloud
+from kubeproof.impl.scheduler.configuration import Configuration
+
+CLUSTER_WIDE = (
+    *("nodes", "namespaces", "persistentvolumes", "storageclasses", "priorityclasses", "clusterroles"),
+    *("csinodes", "csidrivers", "volumeattachments"),
+)
+Name = str | Callable[[Objects], str]
+"""NAME or NAMESPACE/NAME, or a function that finds a generated name."""
+
+
+class Action:
+    """A step of a script."""
+
+
+@dataclass(frozen=True, slots=True)
+class Send(Action):
+    """Requests of a user, between which nothing else happens. If it `may_race`, it may come in the midst of earlier work."""
+
+    requests: tuple[Callable[[Objects], Request], ...]
+    may_race: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Wait(Action):
+    """Time passes."""
+
+    seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class Converge(Action):
+    """All watches catch up, and time passes without faults. Then the rules about converged clusters are checked."""
+
+    seconds: float = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Change(Action):
+    """Something happens to machines or in the cloud."""
+
+    sentence: str
+    apply: Callable[[History], object]
+
+
+class Script(NamedTuple):
+    """A cluster and its use. Processes are served in the order of these fields, each until it has nothing to do.
+
+    The `setup` runs once, without faults and rules. Then all processes start anew, and the `actions` follow.
+    """
+
+    rules: Sequence[Rule]
+    setup: Sequence[Action]
+    actions: Sequence[Action]
+    controllers: Sequence[Controller] = ()
+    cloud_controllers: Callable[[Cloud], Sequence[Controller]] | None = None
+    scheduler: Configuration | None = None
+    kubelets: Sequence[str] = ()
+    """The nodes whose kubelets run pods."""
+    has_heartbeats: bool = False
+    """Whether these kubelets also register their nodes, and renew their Leases."""
+    disturbed: Collection[str] = ()
+    """Faults happen only at watches of and requests about these kinds or subresources (`jobs/status`). Empty means all."""
+
+
+def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:
+    """Return a request about an object. Functions within the body are replaced by their values for the stored objects."""
+
+    def request(objects: Objects) -> Request:
+        namespace, _, own = (name if isinstance(name, str) else name(objects)).rpartition("/")
+        path = resource.path("" if resource.plural in CLUSTER_WIDE else namespace or DEFAULT, own)
+        text = "" if body is None else json.dumps(body, default=lambda function: function(objects))
+        headers = {"content-type": content_type or "application/json", "user-agent": "user"}
+        return Request.to(method, path + subresource, headers, text.encode())
+
+    return Send((request,))
+
+
+def create(resource: Resource, name: str, **fields: Any) -> Send:
+    """Return the creation of an object."""
+    namespace, _, own = name.rpartition("/")
+    return send("POST", resource, f"{namespace}/", fields | {"metadata": {"name": own} | fields.get("metadata", {})})
+
+
+def patch(resource: Resource, name: Name, **fields: Any) -> Send:
+    """Return a merge patch, of the subresource `status` if it has that field."""
+    return send("PATCH", resource, name, fields, "/status" if "status" in fields else "", "application/merge-patch+json")
+
+
+def delete(resource: Resource, name: Name, **options: Any) -> Send:
+    """Return the deletion of an object."""
+    return send("DELETE", resource, name, options)
+
+
+def together(*sends: Send) -> Send:
+    """Return requests between which nothing else happens."""
+    return Send(tuple([request for one in sends for request in one.requests]))
+
+
+def racing(*sends: Send) -> Send:
+    """Return requests that may also come before any write that the action before them causes."""
+    return Send(together(*sends).requests, may_race=True)

@@ -1,0 +1,158 @@
+"""Users whose requests meet in the API server, between its reads and its compare-and-swap."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    container,
+    metadata_of,
+    namespace,
+    pod,
+    remove,
+    report,
+    workload,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import api
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, create, delete, patch, racing, send
+from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, PODS, REPLICA_SETS, RESOURCE_QUOTAS, SERVICES, Resource
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.resource_quota import resource_quota
+
+HOLD = ["example.com/hold"]
+ATOMIC = api.preconditions_are_kept, api.no_update_is_lost, api.deletions_wait
+LIMIT_RANGES = Resource("/api/v1", "limitranges")
+PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
+
+
+def _label(resource: Resource, name: str, key: str) -> Send:
+    return patch(resource, name, metadata={"labels": {key: "yes"}})
+
+
+def _named(resource: Resource, name: str, *fields: str) -> dict[str, Any]:
+    return {field: metadata_of(resource, name, field) for field in fields}
+
+
+def updates() -> Script:
+    """Each way to change or delete an object meets a change of its labels, or its replacement by another of the same name."""
+    new = create(CONFIG_MAPS, "map")
+    again = delete(CONFIG_MAPS, "map"), new
+    applied = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "map"}, "data": {"c": "3"}}
+    changes = (
+        send("PUT", CONFIG_MAPS, "map", {"metadata": {"name": "map"} | _named(CONFIG_MAPS, "map", "resourceVersion")}),
+        patch(CONFIG_MAPS, "map", data={"a": "1"}),
+        send("PATCH", CONFIG_MAPS, "map", [{"op": "add", "path": "/data/b", "value": "2"}], "", "application/json-patch+json"),
+        send("PATCH", CONFIG_MAPS, "map", applied, "?fieldManager=user", "application/apply-patch+yaml"),
+        patch(CONFIG_MAPS, "map", metadata=_named(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
+        delete(CONFIG_MAPS, "map", preconditions=_named(CONFIG_MAPS, "map", "resourceVersion")),
+    )
+    actions = [
+        *(
+            action
+            for number, change in enumerate(changes)
+            for action in (change, racing(_label(CONFIG_MAPS, "map", f"l{number}")))
+        ),
+        *(new, racing(new)),
+        *(patch(CONFIG_MAPS, "map", metadata=_named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
+        *(delete(CONFIG_MAPS, "map", preconditions=_named(CONFIG_MAPS, "map", "uid")), racing(*again), new),
+        *(delete(CONFIG_MAPS, "map"), racing(patch(CONFIG_MAPS, "map", metadata={"finalizers": HOLD}))),
+        *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(_label(CONFIG_MAPS, "map", "last"))),
+    ]
+    return Script(ATOMIC, [create(CONFIG_MAPS, "map", data={"first": "0"})], actions)
+
+
+def subresources() -> Script:
+    """Bindings, evictions, scaling, reports and graceful deletions meet each other, and the replacement of their pod."""
+
+    def bind(name: str, node: str) -> Send:
+        body = {"metadata": {"name": name} | _named(PODS, name, "uid"), "target": {"name": node}}
+        return send("POST", PODS, name, body, "/binding")
+
+    eviction = {"metadata": {"name": "one"}, "deleteOptions": {"preconditions": _named(PODS, "one", "uid")}}
+    setup = [ACCOUNT, *map(pod, ("one", "two", "three")), pod("gated", schedulingGates=[{"name": "wait"}])]
+    setup += [pod("held", metadata={"finalizers": HOLD}), workload(REPLICA_SETS)]
+    actions = [
+        *(bind("one", "a"), racing(bind("one", "b"))),
+        *(bind("two", "a"), racing(remove("two"), pod("two"))),
+        *(bind("held", "a"), racing(delete(PODS, "held")), bind("gated", "a")),
+        *(delete(PODS, "three"), racing(bind("three", "a"))),
+        *(report("one"), racing(_label(PODS, "one", "first"))),
+        patch(PODS, "one", spec={"nodeName": "c"}),
+        patch(PODS, "one", spec={"activeDeadlineSeconds": 5}, status={"message": "only the status changes"}),
+        *(send("POST", PODS, "one", eviction, "/eviction"), racing(remove("one"), pod("one", nodeName="a"))),
+        *(
+            delete(PODS, "one"),
+            patch(PODS, "one", metadata={"deletionTimestamp": None}),
+            patch(PODS, "one", metadata={"finalizers": HOLD}),
+        ),
+        send("PATCH", REPLICA_SETS, "web", {"spec": {"replicas": 3}}, "/scale", "application/merge-patch+json"),
+        racing(_label(REPLICA_SETS, "web", "first")),
+        *(remove("held"), patch(PODS, "held", metadata={"finalizers": None})),
+    ]
+    return Script([*ATOMIC, api.bound_once, api.status_and_spec_are_apart], setup, actions)
+
+
+def _sized(name: str, cpu: str) -> Send:
+    return pod(name, containers=[container(cpu=cpu)])
+
+
+def quotas() -> Script:
+    """Pods of several sizes compete for a ResourceQuota, while its controller recounts."""
+    quota = create(RESOURCE_QUOTAS, "quota", spec={"hard": {"pods": "3", "requests.cpu": "3", "configmaps": "1"}})
+    actions = [
+        *(_sized("two", "2"), racing(_sized("rival", "2"))),
+        *(_sized("small", "100m"), racing(_sized("tiny", "100m"), _sized("last", "100m"))),
+        *(create(CONFIG_MAPS, "one"), racing(create(CONFIG_MAPS, "two"))),
+        *(
+            report("small", "False", "Succeeded"),
+            _sized("three", "3"),
+            remove("two"),
+            Converge(OPTIONS.resource_quota_sync_period),
+        ),
+    ]
+    rules = api.quotas_are_kept, api.quotas_show_the_usage
+    return Script(rules, [ACCOUNT, quota], actions, [resource_quota(OPTIONS)])
+
+
+def addresses() -> Script:
+    """Services compete for a cluster IP and a node port, also when one is changed or deleted."""
+
+    def service(name: str, address: str = "", port: int = 0) -> Send:
+        ports = [{"port": 80, "nodePort": port}]
+        return create(SERVICES, name, spec={"clusterIP": address, "ports": ports, "type": "NodePort" if port else "ClusterIP"})
+
+    other_port = patch(SERVICES, "c", spec={"ports": [{"port": 80, "nodePort": 30002}]})
+    actions = [
+        *(service("a", "10.96.0.9"), racing(service("b", "10.96.0.9"))),
+        *(service("c", port=30001), racing(service("d", port=30001))),
+        *(other_port, racing(service("e", port=30002), service("f", port=30001))),
+        *(delete(SERVICES, "a"), racing(service("g", "10.96.0.9"))),
+        *(delete(SERVICES, "c", dryRun=["All"]), service("h", port=30002), service("i"), racing(service("j"))),
+    ]
+    return Script([api.addresses_are_unique], [], actions)
+
+
+def admission() -> Script:
+    """Pods are created within and beyond what their namespace admits, and while it is being deleted."""
+
+    def limited(name: str, cpu: str) -> Send:
+        return pod(name, containers=[container() | {"resources": {"limits": {"cpu": cpu}}}])
+
+    privileged = container(name="root") | {"securityContext": {"privileged": True}}
+    setup = [
+        *(ACCOUNT, namespace("guarded", **{"pod-security.kubernetes.io/enforce": "baseline"}), namespace("old")),
+        create(LIMIT_RANGES, "range", spec={"limits": [{"type": "Container", "min": {"cpu": "1"}, "max": {"cpu": "2"}}]}),
+        create(PRIORITY_CLASSES, "high", value=10),
+    ]
+    actions = [
+        *(limited("small", "500m"), limited("right", "2"), limited("large", "3"), pod("plain")),
+        *(pod("guarded/plain"), pod("guarded/host", hostNetwork=True), pod("guarded/root", containers=[container(), privileged])),
+        *(pod("guarded/init", initContainers=[privileged]), pod("stranger", serviceAccountName="absent")),
+        *(pod("high", priorityClassName="high"), pod("absent", priorityClassName="absent"), pod("vain", priority=99)),
+        *(pod("old/early"), racing(delete(NAMESPACES, "old")), pod("old/late"), create(CONFIG_MAPS, "absent/map")),
+    ]
+    return Script([api.pods_are_admissible, api.namespaces_are_open], setup, actions)
+
+
+SCRIPTS = updates, subresources, quotas, addresses, admission

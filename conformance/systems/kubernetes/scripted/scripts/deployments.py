@@ -1,0 +1,67 @@
+"""Deployments that roll out, get stuck, and are scaled or paused meanwhile."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
+from kubeproof.conformance.systems.kubernetes.scripted.rules import replicas
+from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Change, Converge, Script, Wait, patch, together
+from kubeproof.impl.client.requests import DEPLOYMENTS
+from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.replica_set import replica_set
+
+ROLLING = replicas.surge_is_kept, replicas.enough_stay_available, replicas.rollouts_complete
+
+
+def _script(rules: Sequence[Rule], *actions: Action, **spec: Any) -> Script:
+    controllers = with_events(DEPLOYMENT), replica_set(Bugs())
+    setup = ACCOUNT, workload(DEPLOYMENTS, **spec)
+    return Script(rules, setup, [*actions, Converge(1)], controllers, kubelets="a", disturbed=("replicasets", "pods"))
+
+
+def _limits(surge: int | str, unavailable: int | str) -> dict[str, Any]:
+    return {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+
+
+def rolling_update() -> Script:
+    """Three pods get another image during a pause. The limits are percentages: one more may exist, and none be unavailable."""
+    rules = *ROLLING, replicas.history_is_cleaned_up_safely, replicas.paused_rollouts_rest
+    pause, resume = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
+    return _script(
+        rules,
+        together(pause, new_image(DEPLOYMENTS, "app:2")),
+        resume,
+        replicas=3,
+        strategy=_limits("25%", "25%"),
+        revisionHistoryLimit=0,
+    )
+
+
+def stuck_rollout() -> Script:
+    """The new pods of a Deployment never become ready. It is scaled down meanwhile, passes its deadline, and is rolled back."""
+    actions = new_image(DEPLOYMENTS, "unready"), scale(DEPLOYMENTS, 3), Wait(11), new_image(DEPLOYMENTS, "app")
+    return _script(ROLLING, *actions, replicas=4, strategy=_limits(1, 1), progressDeadlineSeconds=10)
+
+
+def recreation() -> Script:
+    """A Deployment with the strategy Recreate gets another image. Its old pods take time to end."""
+    actions = new_image(DEPLOYMENTS, "app:2"), Wait(10)
+    rules = replicas.recreated_after_the_end, replicas.rollouts_complete
+    slow = template("stays", terminationGracePeriodSeconds=5)
+    release = Change("the machine ends the old containers", _end_containers)
+    return _script(rules, *actions, release, Wait(10), replicas=2, strategy={"type": "Recreate"}, template=slow)
+
+
+def _end_containers(history: History) -> None:
+    for machine in history.machines.values():
+        for running in machine.running(history.now):
+            if running.is_stopping:
+                machine.release(running.uid, history.now)
+
+
+SCRIPTS = rolling_update, stuck_rollout, recreation

@@ -1,0 +1,117 @@
+"""Owners, namespaces and service accounts that are deleted, with what depends on them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.history import Rule
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, WEB, owner, pod, remove
+from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Script,
+    Send,
+    Wait,
+    create,
+    delete,
+    patch,
+    racing,
+    together,
+)
+from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, SECRETS, SERVICE_ACCOUNTS, Resource
+from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.garbage_collector import garbage_collector
+from kubeproof.impl.controllers.namespace import namespace as namespace_controller
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
+from kubeproof.impl.controllers.root_certificates import root_certificates
+from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
+from kubeproof.impl.controllers.tokens import tokens
+
+HOLD = {"finalizers": ["example.com/hold"]}
+CLUSTER_ROLES = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterroles")
+COLLECTED = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
+
+
+def _owners(*secrets: str, blocks: bool = False) -> Object:
+    return {"ownerReferences": [owner(SECRETS, "Secret", name, blockOwnerDeletion=blocks) for name in secrets]}
+
+
+def _collecting(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
+    collector = garbage_collector(Bugs())
+    watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS)])
+    return Script(rules, setup, [*actions, Converge(1)], [collector._replace(watches=watches)])
+
+
+def two_owners() -> Script:
+    """An object loses its two owners one after the other. Another gets a new owner just as its only one is deleted."""
+    setup = *(create(SECRETS, name) for name in "abc"), create(CONFIG_MAPS, "shared", metadata=_owners("a", "b"))
+    return _collecting(
+        COLLECTED,
+        [*setup, create(CONFIG_MAPS, "moved", metadata=_owners("c"))],
+        delete(SECRETS, "a"),
+        together(delete(SECRETS, "b"), create(SECRETS, "b")),
+        together(create(SECRETS, "new"), create(CONFIG_MAPS, "young", metadata=_owners("new"))),
+        delete(SECRETS, "c"),
+        racing(patch(CONFIG_MAPS, "moved", metadata=_owners("new"))),
+    )
+
+
+def propagation() -> Script:
+    """One owner orphans its dependents. Another is deleted in the foreground, and waits for a dependent with a finalizer."""
+    setup = [
+        *(create(SECRETS, name) for name in ("parent", "front", "other")),
+        create(CONFIG_MAPS, "child", metadata=_owners("parent")),
+        create(CONFIG_MAPS, "shared", metadata=_owners("parent", "other")),
+        create(CONFIG_MAPS, "slow", metadata=_owners("front", blocks=True) | HOLD),
+        create(CONFIG_MAPS, "quick", metadata=_owners("front")),
+    ]
+    return _collecting(
+        [*COLLECTED, ownership.owners_wait_for_dependents],
+        setup,
+        delete(SECRETS, "parent", propagationPolicy="Orphan"),
+        racing(patch(CONFIG_MAPS, "child", metadata={"labels": WEB})),
+        delete(SECRETS, "front", propagationPolicy="Foreground"),
+        patch(CONFIG_MAPS, "slow", metadata={"finalizers": None}),
+    )
+
+
+def namespaces() -> Script:
+    """A namespace is deleted, in which a pod takes time to end and a finalizer holds a Secret. Another namespace stays."""
+    setup = [create(NAMESPACES, "old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/held", metadata=HOLD), pod("stays")]
+    released = patch(SECRETS, "old/held", metadata={"finalizers": None})
+    actions = delete(NAMESPACES, "old"), Wait(6), remove("old/slow"), Wait(17), released, Converge(30)
+    rules = ownership.only_deleted_namespaces_are_emptied, ownership.namespaces_end_empty, ownership.namespaces_are_furnished
+    controllers = namespace_controller(Bugs()), SERVICE_ACCOUNT, root_certificates(OPTIONS)
+    return Script(rules, setup, actions, controllers, disturbed=("pods", "secrets"))
+
+
+def accounts() -> Script:
+    """Service accounts come and go with their tokens, and roles join and leave an aggregated one."""
+
+    def token(name: str, account: str) -> Send:
+        metadata = {"annotations": {"kubernetes.io/service-account.name": account}}
+        return create(SECRETS, name, metadata=metadata, type="kubernetes.io/service-account-token")
+
+    def role(name: str, labels: Object) -> Send:
+        return create(
+            CLUSTER_ROLES, name, metadata={"labels": labels}, rules=[{"apiGroups": [""], "resources": [name], "verbs": ["get"]}]
+        )
+
+    bot = create(SERVICE_ACCOUNTS, "bot")
+    setup = (
+        ACCOUNT,
+        token("kept", "default"),
+        create(CLUSTER_ROLES, "all", aggregationRule={"clusterRoleSelectors": [{"matchLabels": WEB}]}),
+    )
+    actions = [
+        *(together(bot, token("first", "bot")), together(delete(SERVICE_ACCOUNTS, "bot"), bot, token("second", "bot"))),
+        *(together(role("pods", WEB), role("nodes", WEB), role("secrets", {})), delete(CLUSTER_ROLES, "nodes"), Converge(1)),
+    ]
+    rules = ownership.tokens_stay, ownership.roles_aggregate_what_they_select
+    return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), ROLE_AGGREGATION])
+
+
+SCRIPTS = two_owners, propagation, namespaces, accounts

@@ -1,0 +1,244 @@
+"""Pods for which each filter of the scheduler matters. Some of them fit nowhere, so that any binding of them is wrong."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    DRIVER,
+    HOSTNAME,
+    WEB,
+    ZONE,
+    claim,
+    claim_spec,
+    container,
+    namespace,
+    node,
+    pod,
+    remove,
+    uses,
+    volume,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, volumes
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
+from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Script, Send, create, patch, together
+from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, SERVICES, STORAGE_CLASSES, Resource
+from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.volume_binder import volume_binder
+from kubeproof.impl.scheduler import configuration
+from kubeproof.impl.scheduler.framework import bugs
+
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+STORAGE = "/apis/storage.k8s.io/v1"
+PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
+RULES = *placement.bindings(*placement.FILTERS), placement.only_own_pods_are_bound, placement.pods_that_fit_are_bound
+ZONES = node("a", {ZONE: "one"}), node("b", {ZONE: "one"}), node("c", {ZONE: "two"})
+
+
+def _correct(given: configuration.Configuration) -> configuration.Configuration:
+    """Return a configuration without the bugs of released plugins, whose scheduler takes events while it waits."""
+    return given._replace(profiles=tuple([profile._replace(bugs=bugs.CORRECT) for profile in given.profiles]), is_concurrent=True)
+
+
+CORRECT = _correct(configuration.DEFAULT)
+
+
+def _scheduling(
+    setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")
+) -> Script:
+    return Script(RULES, [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed)
+
+
+def _sized(name: str, cpu: str, memory: str = "0", **spec: Any) -> Send:
+    return pod(name, containers=[container(cpu=cpu, memory=memory)], **spec)
+
+
+def resources() -> Script:
+    """Pods of several sizes fill two nodes. Some is left of each resource, but not enough, until a pod is removed."""
+    gpu = container() | {"resources": {"limits": {"example.com/gpu": "2"}}}
+    sidecar = container(name="proxy", cpu="2") | {"restartPolicy": "Always"}
+    setup = (
+        node("a", allocatable={"example.com/gpu": "1"}),
+        node("b", allocatable={"pods": "2"}),
+        _sized("old", "3", nodeName="b"),
+    )
+    return _scheduling(
+        setup,
+        together(_sized("one", "2", "3Gi"), _sized("two", "3"), _sized("memory", "0", "5Gi"), pod("gpu", containers=[gpu])),
+        together(
+            _sized("init", "1", initContainers=[container(name="init", cpu="3")]),
+            _sized("sidecar", "1", initContainers=[sidecar]),
+        ),
+        together(*(_sized(name, "500m", nodeSelector={HOSTNAME: "b"}) for name in ("small", "many"))),
+        remove("old"),
+    )
+
+
+def selection() -> Script:
+    """Pods select nodes by labels and tolerate taints, or fail to. A node is uncordoned, and a scheduling gate is removed."""
+
+    def requiring(name: str, key: str, operator: str, *values: str) -> Send:
+        terms = [
+            {"matchExpressions": [{"key": key, "operator": operator, "values": values}, {"key": "open", "operator": "Exists"}]}
+        ]
+        preferred = [{"weight": 1, "preference": terms[0]}]
+        return pod(name, affinity={"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": terms}, PREFERRED: preferred}})
+
+    def on(name: str, host: str, **toleration: str) -> Send:
+        return pod(name, nodeSelector={HOSTNAME: host}, tolerations=[toleration] if toleration else [])
+
+    taints = [{"key": "x", "value": "1", "effect": "NoSchedule"}, {"key": "y", "effect": "PreferNoSchedule"}]
+    setup = [node("a", {"open": "", "size": "2"}), node("e", {"open": "", "size": "2"}), node("b", taints=taints)]
+    setup += [node("c", unschedulable=True), node("d", taints=[{"key": "x", "effect": "NoExecute"}])]
+    impossible = ("In", "3"), ("NotIn", "2"), ("Gt", "2"), ("Lt", "2"), ("DoesNotExist",)
+    return _scheduling(
+        setup,
+        together(requiring("fits", "size", "Gt", "1"), *(requiring(term[0].lower(), "size", *term) for term in impossible)),
+        together(on("plain", "b"), on("value", "b", key="x", value="2"), on("key", "b", key="z", operator="Exists")),
+        together(on("right", "b", key="x", value="1"), on("effect", "d", key="x", operator="Exists", effect="NoSchedule")),
+        together(on("waits", "c"), pod("gated", schedulingGates=[{"name": "wait"}]), pod("foreign", schedulerName="other")),
+        together(patch(NODES, "c", spec={"unschedulable": False}), patch(PODS, "gated", spec={"schedulingGates": None})),
+        disturbed=["nodes"],
+    )
+
+
+def ports() -> Script:
+    """Pods want the same host port, on all addresses or on one, and with either protocol."""
+
+    def listening(name: str, **port: str) -> Send:
+        return pod(name, containers=[container() | {"ports": [{"containerPort": 80, "hostPort": 80} | port]}])
+
+    first = listening("one", hostIP="10.0.0.1"), listening("two", hostIP="10.0.0.2"), listening("udp", protocol="UDP")
+    second = listening("same", hostIP="10.0.0.1"), listening("all"), listening("udp-one", protocol="UDP", hostIP="10.0.0.1")
+    return _scheduling([node("a")], together(*first), together(*second), remove("udp"))
+
+
+def affinity() -> Script:
+    """Pods must and must not share a node or a zone with others, also with those of other namespaces."""
+
+    def having(name: str, app: str, type_: str, key: str, other: str, **term: Any) -> Send:
+        term |= {"topologyKey": key, "labelSelector": {"matchLabels": {"app": other}}}
+        return pod(name, {"app": app}, affinity={type_: {REQUIRED: [term], PREFERRED: [{"weight": 1, "podAffinityTerm": term}]}})
+
+    apart = [having(f"db-{number}", "db", "podAntiAffinity", ZONE, "db") for number in range(3)]
+    setup = *ZONES, namespace("other", team="x"), pod("other/cache", {"app": "cache"}, nodeName="c")
+    return _scheduling(
+        setup,
+        together(*apart, pod("plain-db", {"app": "db"})),
+        together(
+            having("beside", "web", "podAffinity", HOSTNAME, "cache", namespaceSelector={"matchLabels": {"team": "x"}}),
+            having("lonely", "web", "podAffinity", HOSTNAME, "cache"),
+            *(having(f"flock-{number}", "flock", "podAffinity", HOSTNAME, "flock") for number in range(2)),
+        ),
+        remove("db-0"),
+        disturbed=["pods"],
+    )
+
+
+def spread() -> Script:
+    """Pods are spread over two zones, of which one is closed for a while. A node has no zone."""
+
+    def spreading(name: str, action: str = "DoNotSchedule", **more: int) -> Send:
+        constraint = {"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": action, "labelSelector": {"matchLabels": WEB}}
+        return pod(name, WEB, topologySpreadConstraints=[constraint | more])
+
+    setup = [*ZONES, node("d"), namespace("other")]
+    setup += [
+        pod("other/web", WEB, nodeName="c"),
+        pod("db", nodeName="c"),
+        create(SERVICES, "web", spec={"selector": WEB, "ports": [{"port": 80}]}),
+    ]
+    return _scheduling(
+        [*setup, patch(NODES, "c", spec={"unschedulable": True})],
+        together(*map(spreading, ("one", "two", "three"))),
+        patch(NODES, "c", spec={"unschedulable": False}),
+        together(spreading("domains", minDomains=3), spreading("anyway", "ScheduleAnyway"), pod("default", WEB)),
+        disturbed=["nodes"],
+    )
+
+
+def storage() -> Script:
+    """Pods use volumes that only some nodes reach, that only one pod may use, or that are bound when a pod has a node."""
+
+    def near(host: str) -> Object:
+        return {
+            "required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": [host]}]}]}
+        }
+
+    def using(name: str, *claims: str) -> Send:
+        return pod(name, volumes=uses(*claims))
+
+    local: dict[str, Any] = {"storageClassName": "local"}
+    limit = {"drivers": [{"name": DRIVER, "nodeID": "c", "allocatable": {"count": 1}}]}
+    scratch = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec(**local)}}}]
+    setup = [
+        *(*ZONES, create(Resource(STORAGE, "csinodes"), "c", spec=limit)),
+        create(STORAGE_CLASSES, "local", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer"),
+        *(
+            volume("zonal", labels={ZONE: "two"}),
+            volume("second", nodeAffinity=near("c")),
+            volume("single", mode="ReadWriteOncePod"),
+        ),
+        *(claim("zonal", volumeName="zonal"), claim("second", volumeName="second"), claim("single", mode="ReadWriteOncePod")),
+        *(volume("local", "2Gi", nodeAffinity=near("b"), **local), volume("tiny", nodeAffinity=near("a"), **local)),
+        *(claim("late", "2Gi", **local), claim("later", "2Gi", **local), claim("unbound", "9Gi")),
+    ]
+    actions = [
+        together(using("zonal", "zonal"), using("second", "second"), using("single", "single"), using("rival", "single")),
+        together(using("late", "late"), using("later", "later"), using("unbound", "unbound"), using("absent", "absent")),
+        pod("own", volumes=scratch),
+        remove("zonal"),
+    ]
+    script = _scheduling(setup, *actions, disturbed=["persistentvolumes"])
+    rules = *RULES, volumes.volumes_keep_their_claim, volumes.claims_get_their_own_volume
+    return script._replace(rules=rules, controllers=[volume_binder(OPTIONS), EPHEMERAL_VOLUME])
+
+
+def preemption() -> Script:
+    """Pods of high priority arrive at full nodes. One may not preempt, one would not fit anyway, and one needs one victim."""
+    high, middle = ({"priorityClassName": name} for name in ("high", "middle"))
+    keep = create(POD_DISRUPTION_BUDGETS, "keep", spec={"selector": {"matchLabels": WEB}, "minAvailable": 1})
+    setup = [
+        *(create(PRIORITY_CLASSES, name, value=value) for name, value in (("high", 20), ("middle", 10))),
+        *(create(PRIORITY_CLASSES, "polite", value=30, preemptionPolicy="Never"), node("a"), node("b"), keep),
+        *(_sized("low", "2", nodeName="a"), _sized("lower", "1", nodeName="a"), _sized("peer", "1", nodeName="a", **high)),
+        *(_sized("middle", "2", nodeName="b", labels=WEB, **middle), _sized("other", "2", nodeName="b", **high)),
+    ]
+    actions = [
+        together(_sized("polite", "3", priorityClassName="polite"), _sized("huge", "4", **high)),
+        *(_sized("urgent", "2", **high), _sized("thief", "2"), remove("low")),
+    ]
+    return _scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way])
+
+
+def profiles() -> Script:
+    """A configuration of its own makes the scheduler pack pods tightly. They must fit all the same."""
+    shape = {"shape": [{"utilization": 0, "score": 0}, {"utilization": 100, "score": 10}]}
+    zone = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["one"]}]}]}
+    arguments = {
+        "NodeResourcesFit": {"scoringStrategy": {"type": "RequestedToCapacityRatio", "requestedToCapacityRatio": shape}},
+        "NodeAffinity": {"addedAffinity": {REQUIRED: zone}},
+        "NodeResourcesBalancedAllocation": {"resources": [{"name": "cpu", "weight": 1}, {"name": "memory", "weight": 1}]},
+        "InterPodAffinity": {"hardPodAffinityWeight": 2},
+        "PodTopologySpread": {
+            "defaultingType": "List",
+            "defaultConstraints": [{"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "ScheduleAnyway"}],
+        },
+        "DefaultPreemption": {"minCandidateNodesAbsolute": 1},
+        "VolumeBinding": {"bindTimeoutSeconds": 60},
+    }
+    profile = {
+        "plugins": {"score": {"enabled": [{"name": "ImageLocality", "weight": 3}], "disabled": [{"name": "TaintToleration"}]}},
+        "pluginConfig": [{"name": name, "args": given} for name, given in arguments.items()],
+    }
+    read = configuration.read({"apiVersion": configuration.API_VERSION, "kind": configuration.KIND, "profiles": [profile]})
+    cached = patch(NODES, "b", status={"images": [{"names": ["app:latest"], "sizeBytes": 500_000_000}]})
+    pods = [_sized(name, "3", "1Gi", nodeSelector={ZONE: "one"}) for name in ("one", "two", "three")]
+    return _scheduling([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(scheduler=_correct(read))
+
+
+SCRIPTS = resources, selection, ports, affinity, spread, storage, preemption, profiles

@@ -1,0 +1,47 @@
+"""The connection between a watch of the API server and an informer, which may delay events or break."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubeproof.impl.apiserver.watch import Event, Watch
+
+DELAY, EXPIRE, DISCONNECT = "delay", "expire", "disconnect"
+"""The faults of a watch. All hold its events back. Then they arrive, or the watch ends with 410 Gone, or without an error."""
+GONE = Event("ERROR", {"kind": "Status", "code": 410, "reason": "Expired"})
+
+
+class Connection:
+    """A watch as an informer gets it. `choose` is called before events are delivered, and returns a fault or ""."""
+
+    def __init__(self, watch: Watch, choose: Callable[[Connection], str]) -> None:
+        self.notify: Callable[[], None] = lambda: None
+        self.has_ended = False
+        self.fault = ""
+        self._watch, self._choose = watch, choose
+        self._pending: list[Event] = []
+        watch.notify = lambda: self.notify()
+
+    def take(self, now: str) -> list[Event]:
+        """Return the events that arrive now."""
+        if not self.has_ended:
+            self._pending += self._watch.take(now)
+            if not self.fault and any(event.type != "BOOKMARK" for event in self._pending):
+                self.fault = self._choose(self)
+        if self.fault:
+            return []
+        events, self._pending = self._pending, []
+        self.has_ended |= self._watch.has_ended
+        return events
+
+    def recover(self) -> None:
+        """End the fault."""
+        if self.fault != DELAY:
+            self.close()
+            self._pending, self.has_ended = [GONE] if self.fault == EXPIRE else [], True
+        self.fault = ""
+        self.notify()
+
+    def close(self) -> None:
+        """End the watch."""
+        self._watch.close()

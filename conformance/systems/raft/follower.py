@@ -1,0 +1,99 @@
+"""One follower of impl/raft, with any log, receives any append that the specification allows its leader to send.
+
+The leader of impl/raft sends only some of them: its first accepted append always reaches the entry at which the logs diverge. So
+a cluster of them cannot tell whether a follower is safe beside a leader that probes in another way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations_with_replacement, product
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.explore.system import Event, Model, Property, Step
+from kubeproof.impl.raft import Config, ConfState, Entry, HardState, MemoryStorage, Message, MessageType, RawNode, Snapshot
+
+LEADER, FOLLOWER, TERM = 1, 2, 4
+LOG = 1, 1, 3, TERM
+"""The terms of the leader's entries. The first one is in a snapshot."""
+
+
+class Follower(NamedTuple):
+    """The terms of the entries, the commit index, and the highest index that the follower has acknowledged."""
+
+    log: tuple[int, ...] = ()
+    commit: int = 1
+    acknowledged: int = 1
+
+
+def _entries(log: tuple[int, ...], after: int) -> tuple[Entry, ...]:
+    return tuple([Entry(term, index) for index, term in enumerate(log, 1) if index > after])
+
+
+def _earlier_logs() -> Iterator[tuple[int, ...]]:
+    """Yield the logs of earlier terms that agree with the leader's up to each entry that they share with it."""
+    for length in range(len(LOG) + 1):
+        for rest in combinations_with_replacement(range(1, TERM), length):
+            log = (LOG[0], *rest)
+            shared = [ours == theirs for ours, theirs in zip(log, LOG, strict=False)]
+            if shared == sorted(shared, reverse=True):
+                yield log
+
+
+class Appends:
+    """The system. Its first step chooses the follower's log."""
+
+    def initial(self) -> tuple[Follower]:
+        """Return a follower without a log."""
+        return (Follower(),)
+
+    def events(self, _component: int, state: Any) -> Iterator[Event]:
+        """Yield the logs, and then each slice of the leader's log with each commit index."""
+        if not state.log:
+            yield from (Event("start", log) for log in _earlier_logs())
+            return
+        indexes = range(1, len(LOG) + 1)
+        for (after, last), commit in product(combinations_with_replacement(indexes, 2), indexes):
+            entries = _entries(LOG[:last], after)
+            yield Event("append", Message(MessageType.MsgApp, FOLLOWER, LEADER, TERM, LOG[after - 1], after, entries, commit))
+
+    def step(self, _component: int, state: Any, event: Event) -> Step:
+        """Let the follower handle an append, and store what it must."""
+        argument: Any = event.argument
+        if event.name == "start":
+            return Step(Follower(argument))
+        storage = MemoryStorage()
+        storage.apply_snapshot(Snapshot(1, LOG[0], ConfState((LEADER, FOLLOWER, 3))))
+        storage.append(_entries(state.log, 1))
+        storage.set_hard_state(HardState(TERM, commit=state.commit))
+        node = RawNode(Config(id=FOLLOWER, election_tick=10, heartbeat_tick=1, storage=storage, draw_election_timeout=int))
+        node.step(argument)
+        ready = node.ready()
+        storage.append(ready.entries)
+        log = tuple([storage.term(index) for index in range(1, storage.last_index() + 1)])
+        acknowledged = max([state.acknowledged, *(response.index for response in ready.messages if not response.reject)])
+        return Step(Follower(log, node.raft.log.committed, acknowledged))
+
+    def receive(self, _component: int, _state: Any, _message: system.Message) -> None:
+        """There are no other components."""
+
+
+def _agrees(state: Follower, index: int) -> bool:
+    return not state.log or state.log[:index] == LOG[:index]
+
+
+def model() -> Model:
+    """Build the model."""
+    always = (
+        Property(
+            "committed_entries_match", "A follower commits only entries of its leader.", lambda its: _agrees(its, its.commit)
+        ),
+        Property(
+            "acknowledged_entries_match",
+            "A follower has and keeps the entries that it has acknowledged.",
+            lambda its: _agrees(its, its.acknowledged),
+        ),
+    )
+    caught_up = Property("catches_up", "The follower commits the leader's whole log.", lambda its: its.commit == len(LOG))
+    return Model(Appends(), ("follower",), messages_max=0, always=always, sometimes=(caught_up,))

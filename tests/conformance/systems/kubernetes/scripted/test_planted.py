@@ -1,0 +1,90 @@
+"""Each rule of the scripts finds a mistake that is planted in impl/, and so does each specification of scripts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios.explore import explore, explore_scenario
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+
+ROWS = [line.split("\t") for line in (Path(__file__).parent / "planted.tsv").read_text().splitlines()[1:]]
+"""A rule, a script, and a file of impl/ with a text and its wrong replacement."""
+OF_EACH_KIND = ("no_update_is_lost", "replicas_not_exceeded", "capacity_is_kept", "balancers_have_a_service")
+"""A request that is several steps, informers that have not synced, a snapshot that is kept, and a pass that is interrupted."""
+Plant = Callable[[str, str, str], None]
+
+
+@pytest.fixture
+def plant(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Plant]:
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    replaced = []
+    yield lambda path, old, new: replaced.extend(apply(Mutation.of(f"impl/{path}", old, new)))
+    for function, code in replaced:
+        function.__code__ = code
+
+
+def row_of(rule: str) -> list[str]:
+    return next(row for row in ROWS if row[0] == rule)
+
+
+def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
+    whole, scenario = SCRIPTS[script](), load(f"scripted-{script}")
+    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=[found for found in whole.rules if found.id == rule]))
+    scenario.refines, scenario.distinct = [], []
+    return explore_scenario(script, scenario, Limits())
+
+
+@pytest.mark.parametrize(
+    "rule", [pytest.param(rule, marks=() if rule in OF_EACH_KIND else pytest.mark.slow) for rule, *_ in ROWS]
+)
+def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
+    _, script, *mistake = row_of(rule)
+    plant(*mistake)
+    result = with_rule_alone(rule, script, monkeypatch)
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
+
+
+def test_each_rule_has_a_mistake() -> None:
+    assert {rule.id for script in SCRIPTS.values() for rule in script().rules} <= {rule for rule, *_ in ROWS}
+
+
+@pytest.mark.parametrize(
+    ("rule", "specification", "reason"),
+    [
+        ("surge_is_kept", "surge", "grow.all_sizes_are_counted"),
+        ("completions_not_exceeded", "job", "create.successes_are_counted"),
+        ("budgets_are_kept", "disruption", "allowance"),
+        ("volumes_keep_their_claim", "volume_binding", "reserve.is_free"),
+        ("ports_are_exclusive", "filters", "assume.node_ports"),
+    ],
+)
+def test_the_specification_rejects_the_mistake(rule: str, specification: str, reason: str, plant: Plant) -> None:
+    _, script, *mistake = row_of(rule)
+    plant(*mistake)
+    result = explore(f"scripted-{script}", (), Limits())
+    assert reason in result.details["refines"][specification]["refused_by"]
+
+
+def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:
+    plant(*row_of("owned_objects_stay")[2:])
+    result = explore("scripted-two-owners", (), Limits())
+    assert "generic-garbage-collector deletes ConfigMap shared" in result.details["evidence"][-1]["what"]
+    assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
+
+
+def test_a_follower_that_commits_beyond_the_append_is_found(plant: Plant) -> None:
+    plant("raft/log.py", "min(committed, last_new)", "min(committed, self.last_index())")
+    assert explore("follower", (), Limits()).property == "committed_entries_match"
+
+
+def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
+    plant("raft/log.py", "return last_new", "return self.last_index()")
+    assert explore("follower", (), Limits()).property == "acknowledged_entries_match"
