@@ -22,6 +22,7 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.scenario import shipped
@@ -162,9 +163,12 @@ def explored_scenarios(limits: Callable[[], Limits], executor: Executor | None) 
     unfinished = UnfinishedResults("verify")
     names = [path.stem for path in shipped()]
     explored = Ahead("exploration", _explored_scenario, unfinished.left(names), limits, executor)
+    results = []
     for name in names:
-        yield unfinished.judged(name, partial(explored, name))
+        results.append(unfinished.judged(name, partial(explored, name)))
+        yield results[-1]
     unfinished.end()
+    yield taken_actions(results)
 
 
 def _explored_scenario(name: str, limits: Limits) -> Result:

@@ -2,7 +2,7 @@
 
 The state of the servers is known completely: what was written, and what each watch cache has received. A write is explained by
 the request that has made it: by the resource version or the uid that it names. A consistent list must have everything that was
-written before.
+written before. A client that names a version in a list or a watch has observed all writes up to it.
 """
 
 from __future__ import annotations
@@ -15,8 +15,9 @@ from kubeproof.conformance.explore.system import Event, Message, Model, Transiti
 from kubeproof.conformance.explore.system import Step as Taken
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Got, Sent, Stored
+from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Got, Opened, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Answered, Asked, Programs
+from kubeproof.impl.client.requests import collection_of
 from kubeproof.models import api as spec
 
 CLIENT = "client"
@@ -135,11 +136,19 @@ class Map:
         body = cause.body if isinstance(cause, Message) else None
         sent = body.request if isinstance(body, Asked) and isinstance(body.request, Sent) else None
         calls = [*self._writes(before, after, sent), *self._observations(before, after)]
-        answers = [each.body.answer for each in sends if isinstance(each.body, Answered) and isinstance(each.body.answer, Got)]
-        if sent and answers:
-            calls += self._reads(after, sent, answers[0])
+        known, answer = self.known(before), next((each.body.answer for each in sends if isinstance(each.body, Answered)), None)
+        if sent and sent.method == "GET":
+            named = sent.request().query.get("resourceVersion")
+            if named:
+                versions = self._versions[self._log(before)]
+                known.close(spec.sees, (CLIENT,), *(each.number for each in versions if each.revision <= int(named)))
+                known.close(spec.listing, ())
+            if isinstance(answer, Got):
+                calls += self._list(after, sent, named, answer)
+            elif isinstance(answer, Opened) and named not in (None, "0"):
+                calls += self._events(after, sent, int(named or 0), answer)
         actions = tuple([Call(name, tuple(arguments.items())) for name, arguments in calls])
-        return Abstract(self.known(before), frozenset(), actions, self.known(after), frozenset())
+        return Abstract(known, frozenset(), actions, self.known(after), frozenset())
 
     def _writes(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
         """Explain each new version by the request. Those that a server makes by itself name no version."""
@@ -160,13 +169,24 @@ class Map:
                 if each.number not in known
             )
 
-    def _reads(self, state: Stored, sent: Sent, got: Got) -> Iterator[Proposal]:
-        """A list without a version shows all writes, be it read from the store or from a cache."""
-        if sent.method != "GET" or got.code != 200 or "items" not in got.body or "resourceVersion" in sent.url:
+    def _list(self, state: Stored, sent: Sent, named: str | None, got: Got) -> Iterator[Proposal]:
+        """A list that has all writes counts as one of server 0, be it read from the store or from a cache."""
+        if got.code != 200 or "items" not in got.body or "resourceVersionMatch=Exact" in sent.url:
             return
         is_newest = int(got.body["metadata"]["resourceVersion"]) >= FIRST_VERSION + len(state.log)
+        action = "list_any" if named == "0" else "list_not_older" if named else "list_consistent"
         yield "list_request", {"c": CLIENT}
-        yield "list_consistent", {"c": CLIENT, "s": 0 if is_newest else sent.server}
+        yield action, {"c": CLIENT, "s": 0 if is_newest else sent.server}
+
+    def _events(self, state: Stored, sent: Sent, named: int, opened: Opened) -> Iterator[Proposal]:
+        """A watch delivers each change of its collection. Those of others pass without an event."""
+        if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(each.type == "ERROR" for each in opened.first):
+            return
+        resource, namespace = collection_of(sent.request().path)
+        watched, delivered = f"/registry/{resource.plural}/{namespace}", {each.version for each in opened.first}
+        for each in self._received(state, sent.server):
+            if each.revision > named and (each.revision in delivered or not each.key.startswith(watched)):
+                yield "watch_event", {"c": CLIENT, "s": sent.server, "v": each.number}
 
 
 def _write(new: Version, newest: Version | None, wanted: Mapping[str, Any], versions: Iterable[Version]) -> Proposal:

@@ -76,12 +76,24 @@ class Cloud(StoreMap):
         return known
 
     def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
+        if before == after and sent is not None:
+            yield from self._rejected(after, sent)
         for change in self.new(before, after):
             if change.key.startswith(SERVICES):
                 yield from _of_service(change)
             elif change.key.startswith(NODES):
                 gone = [name for name, each in self.last(before).items() if each.key == change.key and each.new is None]
                 yield from _of_node(change, sent, *gone)
+                if change.new is None and _ranges(change):
+                    yield "observe_deletion", {"c": CONTROLLER, "n": change.uid}
+
+    def _rejected(self, state: Stored, sent: Sent) -> Iterator[Proposal]:
+        """A range that the API server has not given to a node. If a node has it meanwhile, the request is a stutter."""
+        wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else {"spec": {}}
+        taken = {each for change in self.last(state).values() for each in _ranges(change)}
+        for each in wanted["spec"].get("podCIDRs", ()):
+            if each not in taken and (node := wanted.get("metadata", {}).get("uid")):
+                yield from _led(("assign_range", {"n": node, "r": each}), ("reject_range", {"n": node, "r": each}))
 
     def of_program(self, before: Hashable, after: Hashable) -> Abstract:
         """The end of a controller's step, with the load balancers that it has made or deleted."""

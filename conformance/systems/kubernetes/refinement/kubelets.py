@@ -9,8 +9,9 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
-from kubeproof.conformance.explore.system import Transition
+from kubeproof.conformance.explore.system import Event, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Facts, Known, World
 from kubeproof.conformance.systems.kubernetes.model.api import Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
@@ -29,6 +30,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
 from kubeproof.models import kubelets as spec
 
 PODS, AGENT = "/registry/pods/", "kubelet/"
+RESTARTS = {"crash": "restart", "reboot": "reboot"}
+"""The actions by the names of their events."""
 
 
 class Kubelets(StoreMap):
@@ -67,12 +70,14 @@ class Kubelets(StoreMap):
 
     def abstract(self, taken: Transition) -> Abstract:
         """The step in terms of the specification, with what its messages state."""
-        _, before, _, (after, sends, *_) = taken
+        _, before, cause, (after, sends, *_) = taken
         if isinstance(after, Stored):
             return replace(super().abstract(taken), given=_stated(sent_by(taken)))
         state = before.before if isinstance(before, Busy) else before
         if not isinstance(state, Managing) or not isinstance(state.outside, MachineState):
             return NOTHING
+        if isinstance(cause, Event) and cause.name in RESTARTS and isinstance(after, Managing):
+            return self._of_restart(RESTARTS[cause.name], state.outside, after.outside)
         requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
         if isinstance(after, Managing) and isinstance(after.outside, MachineState):
             return self._of_machine(state.outside, after.outside)
@@ -95,6 +100,13 @@ class Kubelets(StoreMap):
         for each, pods in ((known, was), (then, is_)):
             only(each, spec.runs, ((kubelet, pod) for pod, kubelet in pods.items()))
         return abstract(known, calls, then, frozenset((spec.bound, (pod, kubelet)) for pod, kubelet in is_.items()))
+
+    def _of_restart(self, action: str, before: MachineState, after: Any) -> Abstract:
+        """A kubelet forgets what it has observed. One without containers has nothing to forget."""
+        known, then = Known(), Known()
+        for each, state in ((known, before), (then, after)):
+            only(each, spec.runs, ((self._kubelet(pod.uid), pod.uid) for pod in state.pods))
+        return abstract(known, [(action, {"k": self._kubelet(pod.uid)}) for pod in before.pods[:1]], then)
 
     def _kubelet(self, pod: str) -> str:
         return _node(self.every[pod])

@@ -16,6 +16,8 @@ from kubeproof.models import replica_set as spec
 
 PODS, REPLICA_SETS = "/registry/pods/", "/registry/replicasets/"
 CONTROLLER, AGENT = "controller", "replicaset-controller"
+REJECTED = "rejected"
+"""The pod of a creation that has failed, which has no UID."""
 
 Pods = tuple[str, ...]
 """Pods by their uids, in their order. As an assignment, it gives the first one the first replica, and so on."""
@@ -34,8 +36,9 @@ class ReplicaSet(StoreMap):
     specification = spec.replica_set
 
     def world(self) -> World:
-        pods = [name for name, change in self.every.items() if _is_own(change.value, change.key)]
-        assignments = sorted({self._present(log[:length]) for log in self.logs for length in range(len(log) + 1)})
+        pods = [*(name for name, change in self.every.items() if _is_own(change.value, change.key)), REJECTED]
+        presents = {self._present(log[:length]) for log in self.logs for length in range(len(log) + 1)}
+        assignments = sorted(presents | {(*present, REJECTED) for present in presents})
         count = max(1, *map(len, assignments), *(_replicas(each) for log in self.logs for each in self._flat(log)))
         return World(
             universes={
@@ -47,7 +50,7 @@ class ReplicaSet(StoreMap):
             rigid={},
             values={
                 spec.replica: {(m, p): m.index(p) if p in m else 0 for m in assignments for p in pods},
-                spec.pod: {(m, x): (m[x:] or m or pods)[0] for m in assignments for x in range(count) if pods},
+                spec.pod: {(m, x): (m[x:] or m or pods)[0] for m in assignments for x in range(count)},
             },
         )
 
@@ -72,6 +75,8 @@ class ReplicaSet(StoreMap):
 
     def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
         present, is_controller = self._present(self.log(after)), sent is not None and sent.agent.endswith(AGENT)
+        if is_controller and before == after and sent is not None and sent.method == "POST" and sent.url.endswith("/pods"):
+            yield from _led(("create", {"p": REJECTED, "m": (*present, REJECTED)}), ("reject", {"p": REJECTED}))
         for change in sorted(self.new(before, after), key=lambda each: not each.key.startswith(REPLICA_SETS)):
             if change.key.startswith(REPLICA_SETS):
                 old, new = _replicas(change._replace(new=change.old)) if change.old else 0, _replicas(change)
@@ -81,18 +86,17 @@ class ReplicaSet(StoreMap):
             is_ = change.new is not None and _is_own(change.new, change.key)
             pod = {"p": change.uid}
             if is_ and not was:
-                yield from _led(("create", pod | {"m": present}), ("apply_creation", pod))
+                yield from _led(("create", pod | {"m": present}), ("apply_creation", pod), ("observe", pod))
             elif was and not is_ and is_controller:
-                yield from _led(("delete_surplus", pod | {"m": present}), ("apply_deletion", pod))
+                yield from _led(("delete_surplus", pod | {"m": present}), ("apply_deletion", pod), ("observe_removal", pod))
             elif was and not is_:
                 yield "evict", pod
 
 
-def _led(request: Proposal, effect: Proposal) -> list[Proposal]:
-    """What a new leader does, and its effect."""
-    name, arguments = request
+def _led(*proposals: Proposal) -> list[Proposal]:
+    """What a new leader does, its effect, and what the leader observes of that."""
     controller = {"c": CONTROLLER}
-    return [("start", controller), (name, controller | arguments), effect, ("stop", controller)]
+    return [("start", controller), *((name, controller | arguments) for name, arguments in proposals), ("stop", controller)]
 
 
 def _is_own(value: Object, key: str) -> bool:

@@ -19,14 +19,19 @@ from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Busy, Informed, Program, Programs
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
+from kubeproof.conformance.systems.kubernetes.scripted.objects import HOSTNAME
+from kubeproof.conformance.systems.kubernetes.scripted.rules import placement
 from kubeproof.impl.apiserver.quantities import parse
-from kubeproof.impl.scheduler.binding import Binding
+from kubeproof.impl.scheduler.binding import Binding, Point
 from kubeproof.impl.scheduler.cache import CacheState
 from kubeproof.models import scheduling as spec
 
 UNIT = 5 * 10**8
 """Half a CPU, in nanos: no pod of the explored clusters requests less."""
 UNITS_MAX = 6
+PODS = "/registry/pods/"
 
 Proposal = tuple[str, dict[str, Any]]
 """An action with its arguments."""
@@ -96,6 +101,9 @@ class Map:
         logs |= {step.state.log for _, _, _, step in steps if isinstance(step.state, Stored)}
         objects = [self._api.first, *(dict(changes) for log in logs for changes in log)]
         nodes = sorted({key.rpartition("/")[2] for each in objects for key in each if key.startswith("/registry/nodes/")})
+        pods = [
+            json.loads(data) for data in {data for each in objects for key, data in each.items() if data and key.startswith(PODS)}
+        ]
         shares = [Share(*each) for each in product(nodes, range(UNITS_MAX), range(UNITS_MAX + 1), (True, False))]
         self.world = World(
             universes={
@@ -106,7 +114,9 @@ class Map:
                 spec.Scheduler: schedulers,
             },
             rigid={
-                spec.repels: set(),
+                spec.repels: {
+                    (one["metadata"]["uid"], two["metadata"]["uid"]) for one, two in product(pods, pods) if _repel(one, two)
+                },
                 spec.has: {(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)},
             },
             values={spec.node: {(share,): share.node if share.exists else None for share in shares}},
@@ -158,6 +168,10 @@ class Map:
         name, was, is_ = self._names[component], _at_rest(before), _at_rest(after)
         if (binding := _sent(before)) and _is_error(body):
             given.add((spec.in_flight, (binding.uid, binding.node)))
+        if (looked := _looked_for(before)) and isinstance(body, Answered):
+            known.close(spec.in_flight, (looked,))
+            if _is_error(body):
+                given.add((spec.deleted, (looked,)))
         division = _divide(is_.scheduler.cache) if isinstance(is_, Scheduling) else ()
         if not isinstance(was, Scheduling) and isinstance(is_, Scheduling):
             _close(known, spec.in_flight, (), set())
@@ -197,11 +211,25 @@ def _of_scheduler(
     if isinstance(was, Scheduling):
         counts, counted = ({(pod.uid, pod.node_name) for pod in each.pods} for each in (cache, former))
         gone = {uid for uid, _ in counted} - {uid for uid, _ in counts}
-        known = {pod.uid for pod in is_.scheduler.pods}
+        known = {pod.uid for pod in is_.scheduler.pods if not _is_withdrawn(pod.object)}
         if (binding := _sent(before)) and isinstance(cause, Message) and _has_failed(cause, binding, is_):
             yield "reject_binding", {"p": binding.uid, "n": binding.node}
+        elif binding and isinstance(cause, Message) and _is_error(cause.body):
+            yield "lose_binding", {"p": binding.uid, "n": binding.node}
+        if (looked := _looked_for(before)) in gone:
+            yield "observe_unbound", {"p": looked}
         yield from (("forget" if uid in known else "observe_deletion", {"p": uid}) for uid in sorted(gone))
-        yield from (("assume", {"p": uid, "n": node, "d": division}) for uid, node in sorted(counts - counted))
+        deleted = {uid for _, (uid,) in _remembered(was)}
+        for uid, node in sorted(counts - counted):
+            yield "assume", {"p": uid, "n": node, "d": division}
+            if uid in deleted and uid in _maybe_bound(is_):  # it has read that the pod is gone, and observes its binding late
+                yield from (("send_binding", {"p": uid, "n": node}), ("lose_binding", {"p": uid, "n": node}))
+
+
+def _repel(one: Object, two: Object) -> bool:
+    """Whether two pods must not be on the same node, by a host port or by anti-affinity."""
+    keys = placement.repelling_keys(one, two, Objects()) | placement.repelling_keys(two, one, Objects())
+    return HOSTNAME in keys or placement.share_a_port(one, two)
 
 
 def _at_rest(state: Any) -> Any:
@@ -217,6 +245,15 @@ def _sent(state: Any) -> Pod | None:
     return None
 
 
+def _looked_for(state: Any) -> str:
+    """The pod that the scheduler reads to learn whether a binding without a response has worked, or ""."""
+    if isinstance(state, Busy) and state.event.name == "request" and isinstance(state.before, Scheduling):
+        (number, _), *_ = state.before.calls
+        task = dict(state.before.scheduler.tasks)[number]
+        return task.pod.uid if isinstance(task, Binding) and task.point is Point.LOOK else ""
+    return ""
+
+
 def _binding(sent: Sent) -> Pod | None:
     if not sent.url.endswith("/binding"):
         return None
@@ -226,8 +263,7 @@ def _binding(sent: Sent) -> Pod | None:
 
 def _has_failed(message: Message, binding: Pod, after: Scheduling) -> bool:
     """Whether the scheduler learns that its binding has failed. It is still in doubt if an earlier request got no response."""
-    is_open = any(isinstance(task, Binding) and task.pod.uid == binding.uid for _, task in after.scheduler.tasks)
-    return _is_error(message.body) and not is_open
+    return _is_error(message.body) and binding.uid not in _maybe_bound(after)
 
 
 def _is_error(body: object) -> bool:
@@ -238,9 +274,8 @@ def _maybe_bound(state: Any) -> set[str]:
     """The pods for which a binding was sent that has not definitely failed."""
     scheduler, sent = _at_rest(state).scheduler, _sent(state)
     bindings = {task.pod.uid: task for _, task in scheduler.tasks if isinstance(task, Binding)}
-    bound = {pod.uid for pod in scheduler.cache.pods} - bindings.keys()
-    doubtful = {uid for uid, task in bindings.items() if task.is_doubtful}
-    return bound | doubtful | ({sent.uid} if sent else set())
+    counted = {pod.uid for pod in scheduler.cache.pods if pod.uid not in bindings or bindings[pod.uid].is_doubtful}
+    return counted | ({sent.uid} if sent else set())
 
 
 def _facts(body: Any) -> Iterator[Fact]:
@@ -262,8 +297,14 @@ def _remembered(state: Any) -> Iterator[Fact]:
 
 def _deletions(events: Iterable[Seen]) -> Iterator[Fact]:
     for event in events:
-        if event.type == "DELETED" and (value := json.loads(event.text))["kind"] == "Pod":
+        value = json.loads(event.text)
+        if value.get("kind") == "Pod" and (event.type == "DELETED" or _is_withdrawn(value)):
             yield spec.deleted, (value["metadata"]["uid"],)
+
+
+def _is_withdrawn(pod: Mapping[str, Any]) -> bool:
+    """Whether a pod is being deleted before it has a node. It counts as deleted, as the API server does not bind it any more."""
+    return "deletionTimestamp" in pod["metadata"] and "nodeName" not in pod["spec"]
 
 
 def _divide(cache: CacheState) -> Division:
@@ -284,8 +325,12 @@ def _units(amounts: Any) -> int:
 
 def _pods(objects: Mapping[str, str | None]) -> dict[str, Pod]:
     """The pods among stored objects, by their keys."""
-    found = {key: json.loads(data) for key, data in objects.items() if data and key.startswith("/registry/pods/")}
-    return {key: Pod(value["metadata"]["uid"], value["spec"].get("nodeName", "")) for key, value in found.items()}
+    found = {key: json.loads(data) for key, data in objects.items() if data and key.startswith(PODS)}
+    return {
+        key: Pod(value["metadata"]["uid"], value["spec"].get("nodeName", ""))
+        for key, value in found.items()
+        if not _is_withdrawn(value)
+    }
 
 
 def _close(known: Known, relation: Any, beginning: tuple[Any, ...], tuples: set[tuple[Any, ...]]) -> None:

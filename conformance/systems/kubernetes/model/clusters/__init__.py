@@ -5,6 +5,7 @@ from kubeproof.conformance.systems.kubernetes.model.clusters import (
     api_servers,
     controllers,
     decisions,
+    endings,
     kubelets,
     nodes,
     rollout,
@@ -21,4 +22,5 @@ CLUSTERS: Clusters = {
     **scheduler.CLUSTERS,
     **decisions.CLUSTERS,
     **upgrade.CLUSTERS,
+    **endings.CLUSTERS,
 }

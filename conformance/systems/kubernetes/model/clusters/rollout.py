@@ -97,4 +97,17 @@ def rolling_update(bugs: Bugs) -> Cluster:
     return Cluster(promise, programs, tuple(_setup()), {"crashes": 1}, is_flat=True)
 
 
-CLUSTERS: Clusters = {"rolling-update": rolling_update}
+def unready_pod(bugs: Bugs) -> Cluster:
+    """The pod of a Deployment is not ready for a while."""
+
+    def stays(view: View, _states: object) -> bool:
+        return [pod["metadata"]["name"] for pod in view.all("pods")] == ["web-1"]
+
+    controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
+    manager = Unhurried(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, is_flat=True))
+    promise = Promise("unready_pods_stay", "A pod is not replaced because it is not ready.", stays)
+    programs = {"manager": manager, "kubelets": User((report("web-1", "False"), report("web-1")))}
+    return Cluster(promise, programs, tuple(_setup()), is_flat=True)
+
+
+CLUSTERS: Clusters = {"rolling-update": rolling_update, "unready-pod": unready_pod}

@@ -1,0 +1,7 @@
+# A user deletes the pod of a StatefulSet, which gets another.
+system: control-plane
+options: {cluster: deleted-ordinal}
+expected: holds
+refines: [stateful_set, kubelets]
+distinct:
+  - {size: {}, states: 98}

@@ -1,0 +1,7 @@
+# A creation fails, and gives back what it has reserved of a quota.
+system: control-plane
+options: {cluster: failed-creation}
+expected: holds
+refines: [admission]
+distinct:
+  - {size: {}, states: 3}

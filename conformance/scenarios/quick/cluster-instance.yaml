@@ -1,0 +1,7 @@
+# A node without an instance is deleted, but not one that has taken its name.
+system: control-plane
+options: {cluster: renewed-instance}
+expected: holds
+refines: [cloud]
+distinct:
+  - {size: {}, states: 61}

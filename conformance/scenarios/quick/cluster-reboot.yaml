@@ -1,0 +1,7 @@
+# A pod is deleted while its kubelet restarts or its machine reboots, and stays while its containers run.
+system: control-plane
+options: {cluster: rebooted-node}
+expected: holds
+refines: [kubelets]
+distinct:
+  - {size: {}, states: 193}

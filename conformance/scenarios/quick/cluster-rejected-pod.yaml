@@ -1,0 +1,7 @@
+# The pod of a ReplicaSet is rejected at first, and is deleted by a user later: there is never more than one.
+system: control-plane
+options: {cluster: rejected-pod}
+expected: holds
+refines: [replica_set]
+distinct:
+  - {size: {}, states: 189}

@@ -1,0 +1,7 @@
+# A node renews its Lease, which the node controller observes late, and is not declared silent.
+system: control-plane
+options: {cluster: renewed-lease}
+expected: holds
+refines: [nodes]
+distinct:
+  - {size: {}, states: 397}

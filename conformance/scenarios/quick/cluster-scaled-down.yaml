@@ -1,0 +1,7 @@
+# A ReplicaSet is scaled from two pods to one, and deletes one of them.
+system: control-plane
+options: {cluster: scaled-down}
+expected: holds
+refines: [replica_set, ownership]
+distinct:
+  - {size: {}, states: 24}
