@@ -44,8 +44,9 @@ def control_plane(
         machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
     masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed)
-    starts = (*(each.start for each in masters if each.lease not in without), *(partial(Kubelet, each) for each in found))
-    return starts[::-1] if is_reversed else starts
+    starts = [each.start for each in masters if each.lease not in without]
+    starts += [partial(Kubelet, each) for each in found]
+    return tuple(reversed(starts) if is_reversed else starts)
 
 
 class Components:

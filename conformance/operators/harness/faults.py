@@ -93,8 +93,8 @@ def _at_steps(steps: int, record: Record) -> Iterator[Fault]:
         starts = range(1, steps + 1) if kind == "down" or watched else ()
         for step, resource in watched if kind == "hold" else [(step, "") for step in starts]:
             yield from (Fault(kind, step, resource=resource, span=span) for span in (1, 2) if step + span - 1 <= steps)
-    for resource in sorted(record.stale_lists):
-        yield from _stale_restarts(steps, record.writes, resource)
+    for resource, since in sorted(record.stale_lists.items()):
+        yield from (each for each in _stale_restarts(steps, record.writes, resource) if each.step >= since)
 
 
 def _stale_restarts(steps: int, writes: Sequence[Write], resource: str) -> Iterator[Fault]:

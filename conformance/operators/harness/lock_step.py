@@ -68,7 +68,7 @@ class LockStep:
             replica.endpoint.calls.remove(call)
             outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
             if isinstance(outcome.result, asyncio.Task):
-                outcome.result.add_done_callback(lambda task: task.cancelled() or call.respond(task.result()))
+                outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
             else:
                 self._respond(replica, call, outcome)
         elif self._arrival and not self._arrival.done():

@@ -94,7 +94,7 @@ class Play:
             denied=tuple(self._service.denied),
             startup=frozenset(self._deployment.startup),
             observed=frozenset(self._log.observed),
-            stale_lists=frozenset(self._service.stale_lists),
+            stale_lists=self._service.stale_lists,
             elects_leader=LEADS in self._deployment.startup,
             listeners=tuple(sorted(self._listeners)),
             fixed_ports=self._lock_step.replicas[0].fixed_ports(self._listeners),
@@ -324,6 +324,8 @@ class Play:
         self._lagging.append(replica)
         await self._rest()
         replica.stale = {}
-        if not self._service.has_listed_stale:
+        # An informer may start only on demand. If the restart has not needed it, the operator has withstood the fault.
+        is_allowed = self._service.has_listed_stale or fault.resource not in replica.milestones
+        if not is_allowed:
             self._points.reached[index] = None
-        return self._service.has_listed_stale
+        return is_allowed

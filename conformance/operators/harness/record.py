@@ -98,8 +98,8 @@ class Record(NamedTuple):
     """What the operator had done before the first step: the resources that it watched, and whether it led."""
     observed: frozenset[tuple[int, str]] = frozenset()
     """Each step with the resources of which the operator got events in it."""
-    stale_lists: frozenset[str] = frozenset()
-    """The resources that it has listed with resourceVersion=0, which allows a stale response."""
+    stale_lists: Mapping[str, int] = {}
+    """The resources that it has listed with resourceVersion=0, which allows a stale response, each with the first such step."""
     elects_leader: bool = False
     listeners: tuple[tuple[str, int], ...] = ()
     """The addresses and ports on which it listened, if the test has no faults."""

@@ -45,7 +45,7 @@ class Service:
         self.locks: set[Key] = set()
         """Those of the operator's leader election: the ones that it has taken before the first step."""
         self.denied: dict[Denied, None] = {}
-        self.stale_lists: set[str] = set()
+        self.stale_lists: dict[str, int] = {}
         self.has_listed_stale = False
 
     def is_background(self, call: Call) -> bool:
@@ -81,7 +81,7 @@ class Service:
         # Only resourceVersion=0 lets an API server respond from a cache that is behind. WatchList asks for a consistent one.
         if call.attributes.verb != "list" or request.query.get("resourceVersion") != "0":
             return request
-        self.stale_lists.add(call.resource)
+        self.stale_lists.setdefault(call.resource, self._cluster.step)
         if call.resource not in replica.stale:
             return request
         self.has_listed_stale = True

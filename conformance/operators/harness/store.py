@@ -77,7 +77,7 @@ class _LeaderChanged(ApiError, StoreError):
     """etcd has not applied a write. The API server undoes what it has reserved, and passes the error on."""
 
     def __init__(self) -> None:
-        self.text = "etcdserver: leader changed"  # type: ignore[misc]
+        self.text = "etcdserver: leader changed"
         Exception.__init__(self, self.text)
         self.code, self.reason, self.message = 500, "InternalError", self.text  # type: ignore[misc]
         self.continue_, self.retry_after, self.details = "", 0, {}

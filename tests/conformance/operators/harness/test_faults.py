@@ -94,6 +94,15 @@ def test_a_restart_is_stale_only_if_the_client_allows_it(is_allowed: bool) -> No
     assert any(each.kind == "stale-restart" for each in single_faults(tested, [record])) == is_allowed
 
 
+def test_a_kind_is_stale_only_from_the_step_that_first_lists_it() -> None:
+    tested = operator("any-version", steps=[CREATE, GROW])
+    record = run(tested, judge=Counts([2, 3]))
+    assert record.stale_lists == {WIDGETS: 0, "configmaps": 0}
+    for since, steps in ((0, [1, 2]), (2, [2])):
+        faults = single_faults(tested, [record._replace(stale_lists={"configmaps": since})])
+        assert [each.step for each in faults if each.kind == "stale-restart"] == steps
+
+
 def test_a_paused_leader_deletes_the_successor_of_its_object() -> None:
     tested = operator("elect", "sweeps", steps=[CREATE, DELETE, CREATE])
     record = run(tested, at("pause", "a-1", 2, "delete"), judge=Counts([2, 0, 2]))
