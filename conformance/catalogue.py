@@ -103,6 +103,7 @@ SUBJECTS = (
     ),
     Subject("jepsen", formats="conformance.systems.jepsen.formats:FORMATS"),
     Subject("kubernetes", formats="conformance.systems.kubernetes.logs.formats:FORMATS"),
+    Subject("manifests", formats="conformance.systems.kubernetes.manifests.incidents.formats:FORMATS"),
     Subject(
         "control-plane",
         model="conformance.systems.kubernetes.model.model:model",

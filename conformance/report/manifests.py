@@ -52,7 +52,7 @@ def closing_lines(results: Sequence[Result], verbose: bool = False) -> list[str]
         lines += ["", f"{title}:", *[f"  - {printable(each)}" for each in shown + more]] if remarks else []
     violations = [each for result in results for each in _items(result, "violations")]
     suggestions = [each for violation in violations for each in violation["suggestions"][: None if verbose else 1]]
-    patches = {each["patch"]: each["what"] for each in suggestions if each["patch"]}
+    patches = {each["patch"]: _with_drawback(each) for each in suggestions if each["patch"]}
     if patches:
         lines += ["", "What to change (each was explored on its own: its violation is gone, and no other appears):"]
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
@@ -90,11 +90,14 @@ def _story(violation: Item, verbose: bool) -> list[str]:
 
 
 def _advice(violations: Sequence[Item], is_told: bool) -> list[str]:
-    suggestions = {each["what"]: each["drawback"] for violation in violations for each in violation["suggestions"]}
-    texts = [what + (f" (but {drawback})" if drawback else "") for what, drawback in suggestions.items()]
+    texts = [*dict.fromkeys(_with_drawback(each) for violation in violations for each in violation["suggestions"])]
     if not texts and violations[0]["suggestions_complete"]:
         return ["fix: none of the small changes that were explored holds"] if is_told else []
     return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts[: None if is_told else 1])]
+
+
+def _with_drawback(suggestion: Item) -> str:
+    return str(suggestion["what"]) + (f" (but {suggestion['drawback']})" if suggestion["drawback"] else "")
 
 
 def _place(place: Item) -> str:

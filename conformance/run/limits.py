@@ -70,11 +70,6 @@ class Limits:
         self._time_limit_s, left, self._memory_limit_mb = state
         self._deadline = None if left is None else time.monotonic() + left
 
-    def within(self, seconds: float) -> Limits:
-        """Return the limits of a part of the work that may take this long at most."""
-        part = Limits(seconds, self._memory_limit_mb)
-        return self if self._deadline is not None and self._deadline < time.monotonic() + seconds else part
-
     @property
     def has_time_limit(self) -> bool:
         """Whether work that goes on until a limit is reached would end."""

@@ -24,6 +24,7 @@ from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
+from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 
 REPLAY = "replay"
 
@@ -39,8 +40,11 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     verdict, broken, message = Verdict.HOLDS, None, ""
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
-        with nullcontext() if model is None else imported(model) as own:
-            _compare(path, run, _maker(path, run.header, limits, node, own), details)
+        if run.header.system == manifests.SYSTEM:
+            details |= manifests.replayed(path, run, limits)
+        else:
+            with nullcontext() if model is None else imported(model) as own:
+                _compare(path, run, _maker(path, run.header, limits, node, own), details)
     except Different as different:
         verdict, broken, message = Verdict.VIOLATED, REPLAY, str(different)
         details |= {name: getattr(different, name) for name in ("line", "field", "expected", "seen")}

@@ -17,6 +17,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.placement import place
+from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 playwright = pytest.importorskip("playwright.sync_api")
 ROOT = Path(__file__).parents[3]
@@ -166,3 +167,34 @@ def test_a_page_without_a_browser() -> None:
     assert 'title="1: 2"' in page
     assert "distinct <b>3</b>" in page
     assert "http" not in page.replace("http://www.w3.org/2000/svg", "")
+
+
+@pytest.mark.parametrize(("scheme", "width"), SCHEMES[1:])
+def test_an_incident_is_drawn_step_by_step(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+    path = tmp_path / "page.html"
+    [result] = shops.explored(tmp_path, shops.UNPROTECTED, "--event", "upgrade", "--out", tmp_path, "--report", path)
+    page, errors = opened(browser, path, scheme, width)
+    assert [page.locator(each).count() for each in (".zone", ".node", ".pod.ready")] == [3, 3, 0]
+    assert "kind: PodDisruptionBudget" in page.inner_text(".incident pre")
+    page.click(".steps button >> nth=0")
+    assert [page.locator(each).count() for each in (".pod.ready", ".node.draining")] == [2, 0]
+    page.keyboard.press("ArrowRight")
+    assert page.locator(".node.draining.changed").count() == 1
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+    assert not errors
+    assert shops.kubeproof("report", result["counterexample"], "--out", path)[0] == 1
+    assert opened(browser, path)[0].locator(".node").count() == 3
+
+
+def test_the_texts_of_an_incident_stay_text(browser: object, tmp_path: Path) -> None:
+    pod = {"workload": HOSTILE, "node": HOSTILE, "phase": "ready", "revision": 0, "message": HOSTILE}
+    step = {"sentence": HOSTILE, "nodes": {HOSTILE: {"zone": HOSTILE, "phase": "ready"}}, "pods": {HOSTILE: pod}}
+    suggestion = dict.fromkeys(("what", "drawback", "patch"), HOSTILE) | {"explored_with": [HOSTILE]}
+    origin = dict.fromkeys(("what", "file", "line", "source"), HOSTILE)
+    incident = dict.fromkeys(("property", "message", "counterexample"), HOSTILE)
+    incident |= {"places": [origin], "start": step, "steps": [step], "ending": [HOSTILE], "suggestions": [suggestion]}
+    details = {"event": HOSTILE, "violations": [incident], "notes": [HOSTILE]}
+    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "manifests", Verdict.VIOLATED, details=details)))
+    assert page.inner_text(".pod").startswith(HOSTILE)
+    assert page.evaluate("window.hostile") is None
+    assert not errors

@@ -1,0 +1,1 @@
+"""What users read of an exploration: results, incident reports, suggested changes, and Runs that replay."""

@@ -1,0 +1,312 @@
+"""Small changes that may remove the cause of a violation. They are guesses: suggestions.py explores them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from itertools import count
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import INSTALL, named
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
+from kubeproof.impl.apiserver import quantities
+from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.apiserver.patches.merge import merged
+
+HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+BUDGET = "PodDisruptionBudget"
+REQUIRED, PREFERRED = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+WORKLOADS_MAX = 3
+"""Changes are tried for this many of the workloads that a violation concerns."""
+_QUOTA = re.compile(r"exceeded quota: (\S+), requested: (\S+), used: (\S+), limited")
+
+
+class Remedy(NamedTuple):
+    """A change in words, the objects after it (None for a deleted one), and the guarantee that it gives up, if any."""
+
+    what: str
+    objects: Mapping[Ref, Json | None]
+    drawback: str = ""
+
+
+def remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+    """Yield changes that bear on the steps of a counterexample or on what is stuck at its end, the most promising first."""
+    case = _Case(counterexample, objects)
+    match counterexample.violation.property:
+        case "available" | "budget_kept":
+            found = case.lost_pods()
+        case "spread_kept":
+            found = case.skew()
+        case "drain_ends" | "rollout_ends" | "pods_placed" | "comes_to_rest":
+            found = case.stuck()
+        case _:  # the cause of a user's invariant may be any
+            found = (remedy for causes in (case.lost_pods, case.stuck, case.skew) for remedy in causes())
+    return (each for each in found if any(objects.get(ref) != value for ref, value in each.objects.items()))
+
+
+class _Case:
+    """A counterexample with the objects that it was found in."""
+
+    def __init__(self, counterexample: Counterexample, objects: Mapping[Ref, Json]) -> None:
+        self.counterexample, self.objects = counterexample, objects
+        steps = counterexample.steps
+        self.writes = [write for step in steps if step.stage != INSTALL for write in step.writes]
+        self.verbs = {write.verb for write in self.writes}
+        self.last = steps[-1].placement if steps else counterexample.start
+        concerned = counterexample.violation.workloads or counterexample.group
+        self.workloads = [ref for ref in concerned if "template" in objects.get(ref, {}).get("spec", {})][:WORKLOADS_MAX]
+
+    def lost_pods(self) -> Iterator[Remedy]:
+        """Yield remedies for too few ready pods, by what has taken them away."""
+        failed = {write.target.kind for write in self.writes if write.verb == "fail"}
+        key = ZONE if "Zone" in failed else HOST if "Node" in failed else None
+        for ref in self.workloads:
+            if self._spec(ref).get("replicas") == 1:
+                yield from self._more_replicas(ref)
+            if "evict" in self.verbs:
+                yield from self._protection(ref)
+            if key:
+                yield from self._spread(ref, key)
+            if "apply" in self.verbs:
+                yield from self._careful_rollout(ref)
+            yield from self._no_preemption(ref)
+            drawback = "if its pods need a majority, that grows too" if ref.kind == "StatefulSet" else ""
+            yield from (each._replace(drawback=drawback) for each in self._more_replicas(ref))
+        if key == ZONE and len({node.zone for node in self.last.nodes}) < 3:
+            yield self._new_zone()
+        if (budget := self.counterexample.violation.subject) and budget.kind == BUDGET:
+            yield from self._one_disruption(budget)
+
+    def stuck(self) -> Iterator[Remedy]:
+        """Yield remedies for rejected evictions and creations, and for pods that wait."""
+        for write in self.counterexample.blocked:
+            if write.verb == "reject_eviction":
+                yield from self._unblocked_eviction(write.target.name, write.budgets)
+            elif quota := _QUOTA.search(write.detail):
+                yield from self._larger_quota(Ref("ResourceQuota", write.target.namespace, quota[1]), quota[2], quota[3])
+        for ref in self.workloads:
+            messages = " ".join(pod.message for pod in self.last.pods if pod.workload == ref)
+            if "topology spread" in messages:
+                yield from self._exact_spread(ref)
+            if "apply" in self.verbs:
+                yield from self._rollout_without_surge(ref)
+            if node := self._pod(ref).get("nodeName"):
+                what = f"replace nodeName of {named(ref)} by a nodeSelector, so that the scheduler sees its pods"
+                yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOST: node}})
+                what, drawback = f"remove nodeName from {named(ref)}", "its pods may run on any node"
+                yield self._pod_patch(ref, what, {"nodeName": None}, drawback)
+            if "anti-affinity" in messages or "free ports" in messages or "Insufficient" in messages:
+                yield self._new_node()
+            if "anti-affinity" in messages:
+                yield from self._soft_anti_affinity(ref)
+            if "topology spread" in messages:
+                yield from self._soft_spread(ref)
+
+    def skew(self) -> Iterator[Remedy]:
+        """Yield remedies for pods that are spread less evenly than their constraint says."""
+        for ref in self.workloads:
+            yield from self._exact_spread(ref)
+            if "apply" in self.verbs:
+                yield from self._rollout_without_surge(ref)
+            yield from self._soft_spread(ref)
+
+    # ---- replicas and budgets
+
+    def _more_replicas(self, ref: Ref) -> Iterator[Remedy]:
+        if ref.kind not in ("Deployment", "StatefulSet", "ReplicaSet"):
+            return
+        replicas = self._spec(ref).get("replicas", 1) + 1
+        changed = {ref: self._patched(ref, {"replicas": replicas})}
+        for scaler in self._all("HorizontalPodAutoscaler", ref.namespace):
+            spec = self._spec(scaler)
+            if (spec["scaleTargetRef"]["kind"], spec["scaleTargetRef"]["name"]) == (ref.kind, ref.name):
+                limits = {name: max(replicas, spec.get(name, 1)) for name in ("minReplicas", "maxReplicas")}
+                changed[scaler] = self._patched(scaler, limits)
+        yield Remedy(f"run {replicas} replicas of {named(ref)}", changed)
+
+    def _protection(self, ref: Ref) -> Iterator[Remedy]:
+        labels = self._spec(ref)["template"].get("metadata", {}).get("labels", {})
+        budgets = self._all(BUDGET, ref.namespace)
+        own = [each for each in budgets if selector_of(self._spec(each).get("selector")).matches(labels)]
+        for budget in own:
+            yield self._limited(budget, "")
+        if not own and ref.kind != "DaemonSet":
+            taken = [each.name for each in budgets]
+            new = Ref(BUDGET, ref.namespace, self._unused(ref.name, taken) if ref.name in taken else ref.name)
+            spec = {"maxUnavailable": 1, "selector": self._spec(ref)["selector"]}
+            metadata = {"name": new.name, "namespace": new.namespace}
+            value = {"apiVersion": "policy/v1", "kind": BUDGET, "metadata": metadata, "spec": spec}
+            yield Remedy(f"add a PodDisruptionBudget with maxUnavailable: 1 for {named(ref)}", {new: value})
+
+    def _unblocked_eviction(self, name: str, budgets: tuple[Ref, ...]) -> Iterator[Remedy]:
+        pod = next((pod for pod in self.last.pods if pod.name == name), None)
+        if len(budgets) > 1:  # the API server evicts no pod that has two budgets, whatever they allow
+            for budget in budgets:
+                yield from self._narrower(budget, pod.workload if pod else None)
+            for budget in budgets:
+                yield Remedy(f"delete {named(budget)}", {budget: None}, "only the other budgets protect its pods")
+            return
+        for budget in budgets:
+            if pod and pod.phase != "ready":
+                what = f"set unhealthyPodEvictionPolicy: AlwaysAllow in {named(budget)}"
+                yield Remedy(what, {budget: self._patched(budget, {"unhealthyPodEvictionPolicy": "AlwaysAllow"})})
+            elif pod and pod.workload in self.objects and "minAvailable" in self._spec(budget):
+                yield from self._more_replicas(pod.workload)
+            yield from self._one_disruption(budget)
+
+    def _narrower(self, budget: Ref, without: Ref | None) -> Iterator[Remedy]:
+        """Let a budget select only the one other workload that it has."""
+        selector = selector_of(self._spec(budget).get("selector"))
+        others = [
+            ref
+            for ref in self.counterexample.group
+            if ref != without and ref.namespace == budget.namespace and "template" in self.objects.get(ref, {}).get("spec", {})
+            if selector.matches(self._spec(ref)["template"].get("metadata", {}).get("labels", {}))
+        ]
+        if len(others) == 1:
+            value = self.objects[budget] | {"spec": self._spec(budget) | {"selector": self._spec(others[0])["selector"]}}
+            yield Remedy(f"let {named(budget)} select only the pods of {named(others[0])}", {budget: value})
+
+    def _one_disruption(self, budget: Ref) -> Iterator[Remedy]:
+        if self._spec(budget).get("maxUnavailable") != 1:
+            yield self._limited(budget, "the budget then requires fewer ready pods")
+
+    def _limited(self, budget: Ref, drawback: str) -> Remedy:
+        value = self._patched(budget, {"minAvailable": None, "maxUnavailable": 1})
+        return Remedy(f"set maxUnavailable: 1 in {named(budget)}", {budget: value}, drawback)
+
+    def _larger_quota(self, quota: Ref, requested: str, used: str) -> Iterator[Remedy]:
+        more, have = (dict(pair.split("=") for pair in text.split(",")) for text in (requested, used))
+        hard = {name: str(quantities.parse(have[name]).plus(quantities.parse(more[name]))) for name in more}
+        if quota in self.objects:
+            what = f"raise {named(quota)} to {', '.join(f'{name}: {value}' for name, value in hard.items())}"
+            yield Remedy(what, {quota: self._patched(quota, {"hard": hard})})
+
+    # ---- rollouts
+
+    def _careful_rollout(self, ref: Ref) -> Iterator[Remedy]:
+        if ref.kind in ("Deployment", "DaemonSet"):
+            yield self._rolling(ref, 1, 0)
+        elif self._spec(ref).get("podManagementPolicy") == "Parallel":
+            what = f"set podManagementPolicy: OrderedReady in {named(ref)} (the field is immutable: recreate the StatefulSet)"
+            yield Remedy(what, {ref: self._patched(ref, {"podManagementPolicy": "OrderedReady"})})
+
+    def _rollout_without_surge(self, ref: Ref) -> Iterator[Remedy]:
+        if ref.kind in ("Deployment", "DaemonSet"):
+            is_single = self._spec(ref).get("replicas") == 1
+            yield self._rolling(ref, 0, 1)._replace(drawback="its only pod is down during a rollout" if is_single else "")
+        if ref.kind == "Deployment":
+            value = self._patched(ref, {"strategy": {"type": "Recreate", "rollingUpdate": None}})
+            yield Remedy(f"use the strategy Recreate in {named(ref)}", {ref: value}, "all pods are down during a rollout")
+
+    def _rolling(self, ref: Ref, surge: int, unavailable: int) -> Remedy:
+        strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
+        value = self._patched(ref, {"strategy" if ref.kind == "Deployment" else "updateStrategy": strategy})
+        return Remedy(f"roll out {named(ref)} with maxSurge: {surge} and maxUnavailable: {unavailable}", {ref: value})
+
+    def _no_preemption(self, victim: Ref) -> Iterator[Remedy]:
+        workloads = {pod.name: pod.workload for step in self.counterexample.steps for pod in step.placement.pods}
+        preemptors = [workloads.get(write.detail) for write in self.writes if write.verb == "preempt"]
+        for ref in dict.fromkeys(each for each in preemptors if each and each in self.objects):
+            if "apply" in self.verbs:
+                yield from self._rollout_without_surge(ref)
+            if name := self._pod(ref).get("priorityClassName"):
+                yield self._pod_patch(victim, f"give {named(victim)} the priority class {name}", {"priorityClassName": name})
+                if (priority := Ref("PriorityClass", "", name)) in self.objects:
+                    what = f"set preemptionPolicy: Never in {named(priority)} (the field is immutable: recreate the class)"
+                    value = self.objects[priority] | {"preemptionPolicy": "Never"}
+                    yield Remedy(what, {priority: value}, "its pods then wait for capacity")
+            yield self._new_node()
+
+    # ---- placement
+
+    def _spread(self, ref: Ref, key: str) -> Iterator[Remedy]:
+        if ref.kind == "DaemonSet":
+            return
+        constraint = {
+            "maxSkew": 1,
+            "topologyKey": key,
+            "whenUnsatisfiable": "DoNotSchedule",
+            "labelSelector": self._spec(ref)["selector"],
+            **_exactly(ref),
+        }
+        others = [each for each in self._pod(ref).get("topologySpreadConstraints", ()) if each["topologyKey"] != key]
+        what = f"spread the pods of {named(ref)} over {'zones' if key == ZONE else 'nodes'}"
+        yield self._pod_patch(ref, what, {"topologySpreadConstraints": [*others, constraint]})
+
+    def _exact_spread(self, ref: Ref) -> Iterator[Remedy]:
+        """Count only the pods of one revision, and only the nodes that can take a pod."""
+        for field, value in _exactly(ref).items():
+            if ("apply" in self.verbs) if field == "matchLabelKeys" else (self.verbs & {"cordon", "fail"} or not self.verbs):
+                shown = f"[{value[0]}]" if isinstance(value, list) else value
+                yield from self._constraints(
+                    ref, f"set {field}: {shown} in the spread constraints of {named(ref)}", {field: value}
+                )
+
+    def _soft_spread(self, ref: Ref) -> Iterator[Remedy]:
+        what = f"set whenUnsatisfiable: ScheduleAnyway in the spread constraints of {named(ref)}"
+        for remedy in self._constraints(ref, what, {"whenUnsatisfiable": "ScheduleAnyway", "minDomains": None}):
+            yield remedy._replace(drawback="the spread is then only a preference")
+
+    def _constraints(self, ref: Ref, what: str, change: Json) -> Iterator[Remedy]:
+        if constraints := self._pod(ref).get("topologySpreadConstraints"):
+            changed = [merged(each, change) if each["whenUnsatisfiable"] == "DoNotSchedule" else each for each in constraints]
+            yield self._pod_patch(ref, what, {"topologySpreadConstraints": changed})
+
+    def _soft_anti_affinity(self, ref: Ref) -> Iterator[Remedy]:
+        rules = self._pod(ref).get("affinity", {}).get("podAntiAffinity", {})
+        if rules.get(REQUIRED):
+            preferred = [*rules.get(PREFERRED, ()), *[{"weight": 100, "podAffinityTerm": term} for term in rules[REQUIRED]]]
+            change = {"affinity": {"podAntiAffinity": {REQUIRED: None, PREFERRED: preferred}}}
+            yield self._pod_patch(ref, f"make the anti-affinity of {named(ref)} preferred", change, "two pods may share a node")
+
+    def _new_node(self) -> Remedy:
+        return Remedy("add a node to the cluster", self._copies(1, {}))
+
+    def _new_zone(self) -> Remedy:
+        """Add two nodes, since a pod with a zonal volume needs a second one when the first is drained."""
+        zone = self._unused("zone", {node.zone for node in self.last.nodes})
+        return Remedy("add a zone with two nodes to the cluster", self._copies(2, {ZONE: zone}))
+
+    def _copies(self, number: int, labels: Json) -> dict[Ref, Json]:
+        """Return new nodes like one that runs a concerned pod."""
+        nodes = self._all("Node", "")
+        used = [Ref("Node", "", pod.node) for pod in self.last.pods if pod.workload in self.workloads]
+        model = self.objects[next((each for each in used if each in self.objects), nodes[-1])]
+        copies: dict[Ref, Json] = {}
+        for _ in range(number):
+            name = self._unused("node", [each.name for each in (*nodes, *copies)])
+            metadata = {"name": name, "labels": model["metadata"].get("labels", {}) | labels | {HOST: name}}
+            copies[Ref("Node", "", name)] = model | {"metadata": metadata}
+        return copies
+
+    # ---- objects
+
+    def _all(self, kind: str, namespace: str) -> list[Ref]:
+        return [ref for ref in self.objects if (ref.kind, ref.namespace) == (kind, namespace)]
+
+    @staticmethod
+    def _unused(prefix: str, taken: Collection[str]) -> str:
+        return next(name for number in count(len(taken) + 1) if (name := f"{prefix}-{number}") not in taken)
+
+    def _spec(self, ref: Ref) -> Json:
+        spec: Json = self.objects[ref]["spec"]
+        return spec
+
+    def _pod(self, ref: Ref) -> Json:
+        spec: Json = self._spec(ref)["template"]["spec"]
+        return spec
+
+    def _patched(self, ref: Ref, spec: Json) -> Json:
+        value: Json = merged(self.objects[ref], {"spec": spec})
+        return value
+
+    def _pod_patch(self, ref: Ref, what: str, spec: Json, drawback: str = "") -> Remedy:
+        return Remedy(what, {ref: self._patched(ref, {"template": {"spec": spec}})}, drawback)
+
+
+def _exactly(ref: Ref) -> Json:
+    """Return the fields without which a spread constraint also counts old pods, and nodes that are cordoned or unreachable."""
+    revision = {"matchLabelKeys": ["pod-template-hash"]} if ref.kind == "Deployment" else {}
+    return {**revision, "nodeTaintsPolicy": "Honor"}

@@ -1,0 +1,171 @@
+"""Explores manifests, and makes a result of each event, with its incident reports, suggestions and Runs."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from zlib import crc32
+
+from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import Place, incident, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref
+from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.workers.executor import Executor, InProcess
+
+KIND = "manifests"
+RUNS_MAX = 20
+"""Each Run has all objects, so only this many violations of an event get one."""
+
+
+def check_manifests(
+    subject: str,
+    inputs: Inputs,
+    problem: Problem,
+    events: Sequence[str],
+    limits: Limits,
+    *,
+    out: str | None = None,
+    executor: Executor | None = None,
+    progress: Callable[[int, int], None] | None = None,
+    suggest: bool = True,
+) -> list[Result]:
+    """Return a result for each event. Raises InvalidInput.
+
+    Without `events`, the default events are explored. One of those that cannot happen, such as the loss of the only zone, has no
+    result, and is named with what is not modelled. The Runs of violations are written to the folder `out`.
+    """
+    chosen = events or DEFAULT_EVENTS
+    exploration = explore(problem, chosen, limits, executor=executor or InProcess(), progress=progress)
+    outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
+    omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
+    basis = {
+        "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
+        "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
+    }
+    reporter = _Reporter(subject, inputs, problem, out, Adviser(problem, chosen, limits) if suggest else None)
+    return [reporter.result(outcome, basis) for outcome in outcomes]
+
+
+@dataclass(frozen=True, slots=True)
+class _Reporter:
+    """Makes results of the outcomes of one problem."""
+
+    subject: str
+    inputs: Inputs
+    problem: Problem
+    out: str | None
+    adviser: Adviser | None
+
+    def result(self, outcome: Outcome, basis: Json) -> Result:
+        begun = time.perf_counter()
+        reasons = [(each, self._reason_to_accept(each)) for each in outcome.counterexamples]
+        accepted = [self._accepted(each.violation, reason) for each, reason in reasons if reason is not None]
+        remaining = [each for each, reason in reasons if reason is None]
+        violations = [self._violation(each, number) for number, each in enumerate(remaining, 1)]
+        properties, not_judged = _verdicts(outcome, violations, accepted)
+        verdict, message = _summary(outcome, properties, violations, accepted)
+        first = violations[0] if violations else {}
+        details = {
+            "event": outcome.event,
+            "properties": {name: each.value for name, each in properties.items()},
+            "not_judged": not_judged,
+            "distinct": outcome.states,
+            "complete": bool(outcome.properties) and not outcome.reasons,
+            "counterexample": first.get("counterexample"),
+            "line": first.get("line"),
+            "evidence": first.get("evidence", []),
+            "violations": violations,
+            "suggestions": [*{each["what"]: each for found in violations for each in found["suggestions"]}.values()],
+            "accepted_violations": accepted,
+            "notes": _remarks(outcome.notes),
+            **basis,
+        }
+        seconds = outcome.seconds + time.perf_counter() - begun
+        return Result(self.subject, KIND, verdict, first.get("property"), message, seconds, details)
+
+    def _reason_to_accept(self, counterexample: Counterexample) -> str | None:
+        violation = counterexample.violation
+        return self.inputs.reason_to_accept(violation.property, counterexample.event, _concerned(violation))
+
+    def _accepted(self, violation: Violation, reason: str) -> Json:
+        subject = violation.subject and named(violation.subject)
+        return {"property": violation.property, "object": subject, "message": violation.message, "reason": reason}
+
+    def _violation(self, counterexample: Counterexample, number: int) -> Json:
+        places = self._places(counterexample.violation)
+        run = None
+        if self.out is not None and number <= RUNS_MAX:
+            run = str(Path(self.out, self._file_name(counterexample)))
+            with replacing(run) as file:
+                source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
+                runs.write(file, source, self.problem, counterexample, places)
+        suggestions, is_complete = self.adviser.suggest(counterexample, self._where) if self.adviser else ([], False)
+        advice = {"suggestions": suggestions, "suggestions_complete": is_complete}
+        return {**incident(counterexample, places), "counterexample": run, **advice}
+
+    def _file_name(self, counterexample: Counterexample) -> str:
+        """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""
+        violation = counterexample.violation
+        words = f"{counterexample.event}-{violation.property}-{violation.subject.name if violation.subject else 'invariant'}"
+        digest = crc32(repr((self.subject, words, violation.subject)).encode())
+        return f"{re.sub(r'[^A-Za-z0-9_+-]', '-', words)[:100]}-{digest:08x}.ndjson"
+
+    def _places(self, violation: Violation) -> list[Place]:
+        """Return where the workloads, and the guarantee that they break, are written."""
+        origins = [(ref, self.inputs.origins[ref]) for ref in _concerned(violation) if ref in self.inputs.origins]
+        places = [Place(named(ref), origin.file, origin.line, origin.source) for ref, origin in origins]
+        own = [runs.written(each) for each in self.problem.invariants if each.name == violation.property]
+        return places + [Place(f"invariant {each.name}", each.file, each.line) for each in own]
+
+    def _where(self, ref: Ref) -> str:
+        return str(self.inputs.origins.get(ref) or named(ref))
+
+
+def _concerned(violation: Violation) -> list[Ref]:
+    return [*dict.fromkeys([*violation.workloads, *filter(None, [violation.subject])])]
+
+
+def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) -> tuple[dict[str, Verdict], dict[str, str]]:
+    """Return the verdicts of the properties, and the reasons of those without one. An accepted violation is no `holds`."""
+    properties, not_judged = dict(outcome.properties), {}
+    for each in accepted:
+        if all(each["property"] != other["property"] for other in violations):
+            properties.pop(each["property"], None)
+            not_judged[each["property"]] = f"its violation is accepted: {each['reason']}"
+    unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
+    return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
+
+
+def _summary(
+    outcome: Outcome, properties: dict[str, Verdict], violations: list[Json], accepted: list[Json]
+) -> tuple[Verdict, str]:
+    if violations:
+        more = f" (and {counted(len(violations) - 1, 'other violation')})" if len(violations) > 1 else ""
+        return Verdict.VIOLATED, violations[0]["message"] + more
+    if outcome.reasons or Verdict.UNKNOWN in properties.values() or not properties:
+        return Verdict.UNKNOWN, "; ".join(outcome.reasons) or "no property was checked"
+    known = f"; {counted(len(accepted), 'violation')} accepted" if accepted else ""
+    return Verdict.HOLDS, f"{listed(properties)} {'holds' if len(properties) == 1 else 'hold'}{known}"
+
+
+def _remarks(notes: Iterable[Note]) -> list[str]:
+    """Return notes as texts. Those that say the same of several objects become one."""
+    alike: dict[str, list[Note]] = {}
+    for note in notes:
+        alike.setdefault(note.text.removeprefix(str(note.subject)), []).append(note)
+    texts = []
+    for first, *rest in alike.values():
+        others = [named(note.subject) for note in rest if note.subject]
+        texts.append(first.text + (f" (likewise {some(others)})" if others else ""))
+    return texts

@@ -1,0 +1,194 @@
+"""A counterexample as a Run that has all that it depends on, and the way back without a search (docs/run-format.md).
+
+The objects come first, an event each: a dump of a cluster would be too long for the header. All wording is in `args.sentence`,
+which is never compared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import zip_longest
+from typing import Any, Literal, NamedTuple, TypeVar
+
+import msgspec
+from msgspec import Struct
+
+from kubeproof.conformance.run.difference import Different
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.formats import SYSTEM
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import Place, changes, ending, named, told
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.checks import checked_invariants
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, Scores, ref_of
+
+OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
+SENTENCE = "sentence"
+T = TypeVar("T")
+
+
+class _Invariant(Struct, forbid_unknown_fields=True):
+    name: str
+    when: Literal["always", "eventually"]
+    expression: str
+
+
+class _Options(Struct, forbid_unknown_fields=True):
+    """The options in the header. `places` only tell people where the objects came from."""
+
+    event: str
+    property: str
+    subject: Ref | None
+    group: tuple[Ref, ...]
+    single_replicas: bool
+    scores: Scores
+    invariants: tuple[_Invariant, ...] = ()
+    places: tuple[Place, ...] = ()
+
+
+class _Metadata(Struct):
+    name: str
+    namespace: str = ""
+
+
+class _Object(Struct, rename="camel"):
+    api_version: str
+    kind: str
+    metadata: _Metadata
+
+
+class _ObjectArguments(Struct):
+    object: _Object
+
+
+class _StepArguments(Struct):
+    key: str
+
+
+class Retraced(NamedTuple):
+    """A Run that has happened again: its counterexample, and the number of its events."""
+
+    counterexample: Counterexample
+    places: tuple[Place, ...]
+    events: int
+
+
+def write(file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place]) -> None:
+    """Write the Run of a counterexample."""
+    violation = counterexample.violation
+    options = _Options(
+        counterexample.event,
+        violation.property,
+        violation.subject,
+        counterexample.group,
+        problem.single_replicas,
+        problem.scores,
+        tuple(_Invariant(each.name, each.when, written(each).expression) for each in problem.invariants),
+        tuple(places),
+    )
+    objects = [
+        Event(action=action, actor="input", args={"object": value, SENTENCE: named(ref_of(value))})
+        for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))
+        for value in values
+    ]
+    header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
+    write_run(file, header, [*objects, *_events(counterexample)])
+
+
+def written(invariant: Any) -> Invariant:
+    """Return an invariant of a problem as the user has written it."""
+    found: Invariant = invariant.holds.invariant
+    return found
+
+
+def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
+    """Take the steps of a Run again. Raises Different if one is impossible or has another effect, and InvalidInput."""
+    options = _converted(path, 1, run.header.options, _Options, "options")
+    objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: []}
+    recorded = []
+    for line, event in run.numbered():
+        limits.check()
+        if event.action in objects and not recorded:
+            _converted(path, line, event.args, _ObjectArguments, "args")
+            objects[event.action].append((event.args or {})["object"])
+        else:
+            recorded.append((line, event))
+    if not recorded or not objects[OBJECT]:
+        raise InvalidInput(path, 1, "expected objects and steps after the header")
+    steps = [
+        (line, _converted(path, line, each.args, _StepArguments, "args").key) for line, each in recorded if each.action == STEP
+    ]
+    known = {ref_of(value) for values in objects.values() for value in values}
+    if not options.group or not known.issuperset(options.group):
+        raise InvalidInput(path, 1, "options: group: expected workloads that are among the objects of the Run")
+    last = recorded[-1][0]
+    try:
+        problem = _problem(options, objects[OBJECT], objects[OLD_OBJECT])
+        found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject)
+    except Diverged as diverged:
+        line, key = steps[diverged.index] if steps else (last, "")
+        raise Different(line, "args.key", key, "no such step in this state") from None
+    except InvalidInput as error:
+        raise InvalidInput(path, None, str(error)) from error
+    if found is None:
+        raise Different(last, "property", f"a violation of {options.property} after the last step", "none")
+    for numbered, seen in zip_longest(recorded, _events(found)):
+        line, expected = numbered or (last + 1, None)
+        if _structure(expected) != _structure(seen):
+            raise Different.of(line, _structure(expected), _structure(seen))
+    return Retraced(found, options.places, len(recorded) + sum(map(len, objects.values())))
+
+
+def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
+    invariants = [Invariant(each.name, each.expression, each.when == "eventually", "options") for each in options.invariants]
+    checked = checked_invariants(invariants)
+    return Problem(tuple(objects), tuple(old) or None, checked, options.single_replicas, options.scores)
+
+
+def _events(counterexample: Counterexample) -> Iterator[Event]:
+    """Yield the start, the steps and the violation. A state has the nodes and pods that have changed."""
+    before = counterexample.start
+    first = {SENTENCE: f"{len(before.nodes)} nodes, {len(before.pods)} pods"}
+    yield Event(action=START, actor="input", args=first, state=_state(Placement((), ()), before))
+    for step in counterexample.steps:
+        arguments = {"stage": step.stage, "key": step.key, "writes": [*map(_write, step.writes)], SENTENCE: told(step)}
+        yield Event(action=STEP, actor=step.actor, args=arguments, state=_state(before, step.placement))
+        before = step.placement
+    violation = counterexample.violation
+    text = "; ".join([f"{violation.property}: {violation.message}", *ending(counterexample)])
+    blocked = [*map(_write, counterexample.blocked)]
+    arguments = {"property": violation.property, "steps": len(counterexample.steps), "blocked": blocked, SENTENCE: text}
+    yield Event(action=VIOLATION, actor="kubeproof", args=arguments)
+
+
+def _write(write: Write) -> Json:
+    fields = {"verb": write.verb, "object": [*write.target], "node": write.node, "before": write.before, "after": write.after}
+    return {name: value for name, value in fields.items() if value not in ("", None)}
+
+
+def _state(before: Placement, after: Placement) -> Json:
+    def unworded(placement: Placement) -> Placement:
+        return placement._replace(pods=tuple(pod._replace(message="") for pod in placement.pods))
+
+    state = changes(unworded(before), unworded(after))
+    state["pods"] = {
+        name: pod and {key: pod[key] for key in ("node", "phase", "revision")} for name, pod in state["pods"].items()
+    }
+    return state
+
+
+def _structure(event: Event | None) -> Event | None:
+    if event is None:
+        return None
+    return msgspec.structs.replace(event, args={name: each for name, each in (event.args or {}).items() if name != SENTENCE})
+
+
+def _converted(path: str, line: int, value: object, type_: type[T], field: str) -> T:
+    try:
+        return msgspec.convert(value, type_)
+    except msgspec.ValidationError as error:
+        raise InvalidInput(path, line, f"{field}: {explained(str(error), type_)}") from error

@@ -1,0 +1,220 @@
+"""A counterexample as an incident report: where the pods are at first, a sentence for each step, and what is stuck at the end."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes import sentences
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Step, Write
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
+from kubeproof.conformance.systems.kubernetes.sentences import controller_of, counted, listed, numbered
+
+INSTALL = "install"
+NAMES_SHOWN = 12
+"""A sentence names this many pods or nodes, and counts the others."""
+ACTORS = {
+    "drain": "kubectl drain",
+    "kube-controller-manager": "the controller manager",
+    "deployment-controller": controller_of("Deployment"),
+    "replicaset-controller": controller_of("ReplicaSet"),
+    "statefulset-controller": controller_of("StatefulSet"),
+    "daemon-set-controller": controller_of("DaemonSet"),
+    "job-controller": controller_of("Job"),
+    "node-controller": controller_of("Node"),
+}
+_STATES = {
+    "start": ("starts", "start", "{node}, not ready yet"),
+    "ready": ("becomes ready", "become ready", "{node}"),
+    "available": ("has been ready for minReadySeconds", "have been ready for minReadySeconds", ""),
+    "complete": ("completes", "complete", ""),
+    "terminated": ("terminates", "terminate", "{node}"),
+}
+"""What happens to a pod by itself: the verb for one pod and for several, and where."""
+
+
+class Place(NamedTuple):
+    """Where an object or an invariant is written. `source` is the template from which Helm has rendered it."""
+
+    what: str
+    file: str
+    line: int | None
+    source: str | None = None
+
+
+def incident(counterexample: Counterexample, places: Sequence[Place]) -> Json:
+    """Return a counterexample as it stands under `violations` in a result (docs/manifests.md)."""
+    violation = counterexample.violation
+    start, steps = _after_installation(counterexample)
+    placements = [start, *[step.placement for step in steps]]
+    texts = [*map(told, steps)]
+    first = _at_first(start, violation.workloads)
+    last = [*ending(counterexample)]
+    story = [*filter(None, [first]), *numbered(texts), *last]
+    return {
+        "property": violation.property,
+        "message": violation.message,
+        "object": violation.subject and named(violation.subject),
+        "file": places[0].file if places else None,
+        "line": places[0].line if places else None,
+        "places": [place._asdict() for place in places],
+        "evidence": [
+            *[{"file": place.file, "line": place.line, "what": place.what} for place in places],
+            *[{"file": None, "line": None, "what": text} for text in story],
+        ],
+        "start": {"sentence": first, **changes(Placement((), ()), start)},
+        "steps": [{"sentence": text, **changes(*placements[at : at + 2])} for at, text in enumerate(texts)],
+        "ending": last,
+    }
+
+
+def named(ref: Ref) -> str:
+    """Return an object as sentences call it."""
+    return sentences.named(ref.kind, ref.name, ref.namespace)
+
+
+def changes(before: Placement, after: Placement) -> Json:
+    """Return the nodes and pods that are new or different, by name. A pod that no longer exists is None."""
+    nodes = {node.name: {"zone": node.zone, "phase": node.phase} for node in after.nodes if node not in before.nodes}
+    old, new = _pods(before), _pods(after)
+    return {"nodes": nodes, "pods": {name: new.get(name) for name in old | new if old.get(name) != new.get(name)}}
+
+
+def told(step: Step) -> str:
+    """Return the sentence of a step, with all its writes."""
+    actor = ACTORS.get(step.actor, f"the {step.actor.replace('-', ' ')}")
+    clauses = []
+    for is_done, group in groupby(step.writes, lambda write: _done(write) is not None):
+        writes = [*group]
+        clauses += [sentences.sentence(actor, filter(None, map(_done, writes)))] if is_done else _happenings(writes)
+    return "; ".join(clauses) or sentences.sentence(actor, ())
+
+
+def _done(write: Write) -> sentences.Write | None:
+    """Return a write that has the actor of its step as its subject, and None for the others."""
+    target, on_node = _short(write.target), write.node and f"on {write.node}"
+    remark = write.detail and f"({write.detail})"
+    forms = {
+        "apply": ("update", write.detail and f"to {write.detail}"),
+        "update": ("update", remark),
+        "create": (
+            "create",
+            f"with {counted(write.after, 'replica')}" if write.after is not None else write.node and f"for {write.node}",
+        ),
+        "scale": ("scale", f"from {write.before} to {write.after}"),
+        "delete": ("delete", on_node),
+        "bind": ("bind", f"to {write.node}"),
+        "nominate": ("nominate", f"for {write.node}"),
+        "clear_nomination": ("clear the nomination of", ""),
+        "preempt": ("preempt", f"{on_node} for {write.detail}"),
+        "reject_pod": ("reject", f"{on_node} {remark}"),
+        "evict": ("evict", f"from {write.node}"),
+        "taint": ("taint", "as unreachable, and marks its pods as not ready"),
+    }
+    if write.verb not in forms:
+        return None
+    verb, detail = forms[write.verb]
+    verb, _, particle = verb.partition(" ")
+    return sentences.Write(verb, f"{particle} {target}".strip(), detail.strip())
+
+
+def _happenings(writes: Sequence[Write]) -> Iterator[str]:
+    """Yield the clauses of the writes whose subject is their object."""
+    for (verb, node), group in groupby(writes, lambda write: (write.verb, write.node if write.verb in _STATES else "")):
+        alike = [*group]
+        if verb in _STATES:
+            one, several, where = _STATES[verb]
+            names = [write.target.name for write in alike]
+            subject = f"pod {names[0]} {one}" if len(names) == 1 else f"pods {some(names)} {several}"
+            yield subject + (f" on {where.format(node=node)}" if where and node else "")
+        elif verb == "fail":
+            yield _failure(alike)
+        else:
+            yield from map(_happening, alike)
+
+
+def _happening(write: Write) -> str:
+    match write.verb:
+        case "reject_eviction":
+            return f"the eviction of {write.target.name} is rejected: {write.detail}"
+        case "reject_create":
+            return f"a new pod of {_short(write.target)} is rejected: {write.detail}"
+        case "provision":
+            volume = write.detail if write.detail.startswith("the ") else f"a volume {write.detail}"
+            return f"{_short(write.target)} gets {volume}"
+        case "take_over":
+            return f"a new leader of {write.target.name} takes over"
+        case "cordon" | "uncordon":
+            return f"{_short(write.target)} is {write.verb}ed"
+    return f"{_short(write.target)} is {write.verb}"
+
+
+def _failure(writes: Sequence[Write]) -> str:
+    first, *others = [write.target for write in writes]
+    if first.kind == "Component":
+        return f"the leader of {first.name} fails ({writes[0].detail})"
+    return f"{_short(first)} fails" + (f": {some([node.name for node in others])}" if others else "")
+
+
+def _after_installation(counterexample: Counterexample) -> tuple[Placement, Sequence[Step]]:
+    """Return where the event starts, and its steps. The installation is told only if the violation happens in it."""
+    steps = counterexample.steps
+    count = next((at for at, step in enumerate(steps) if step.stage != INSTALL), len(steps))
+    if counterexample.event == INSTALL or not count or count == len(steps):
+        return counterexample.start, steps
+    return steps[count - 1].placement, steps[count:]
+
+
+def _at_first(start: Placement, workloads: Sequence[Ref]) -> str:
+    zones = {node.name: node.zone for node in start.nodes}
+    pods = [
+        f"{pod.name} "
+        + (f"on {pod.node}" + (f" ({zones[pod.node]})" if zones.get(pod.node) else "") if pod.node else "without a node")
+        + ("" if pod.phase == "ready" else f" [{pod.phase}]")
+        for pod in sorted(start.pods, key=lambda pod: (len(pod.name), pod.name))
+        if pod.workload in workloads or not workloads
+    ]
+    return f"at first: {some(pods)}" if pods else ""
+
+
+def ending(counterexample: Counterexample) -> Iterator[str]:
+    """Yield what goes on after the last step: a loop, rejected requests, and pods that wait, with the scheduler's message."""
+    steps = counterexample.steps
+    last = steps[-1].placement if steps else counterexample.start
+    if counterexample.loop is not None:
+        yield f"the last {counted(len(steps) - counterexample.loop, 'step')} can repeat forever"
+    yield from dict.fromkeys(map(_happening, counterexample.blocked))
+    workloads = counterexample.violation.workloads
+    waiting: dict[str, list[str]] = {}
+    for pod in last.pods:
+        if pod.message and (pod.workload in workloads or not workloads):
+            waiting.setdefault(pod.message, []).append(pod.name)
+    for message, names in waiting.items():
+        yield f"{f'pod {names[0]} is' if len(names) == 1 else f'pods {some(names)} are'} Pending: {message}"
+
+
+def _pods(placement: Placement) -> dict[str, Json]:
+    return {
+        sentences.named("Pod", pod.name, pod.workload.namespace).removeprefix("pod "): {
+            "workload": named(pod.workload),
+            "node": pod.node,
+            "phase": pod.phase,
+            "revision": pod.revision,
+            "message": pod.message,
+        }
+        for pod in placement.pods
+    }
+
+
+def _short(ref: Ref) -> str:
+    """Return an object without its namespace, which the head of a report has. The name of a node or zone says enough."""
+    if ref.kind in ("Node", "Zone"):
+        return ref.name if ref.kind.lower() in ref.name else f"{ref.kind.lower()} {ref.name}"
+    return sentences.named(ref.kind, ref.name)
+
+
+def some(names: Sequence[str]) -> str:
+    """Return an enumeration of names, or of the first of many."""
+    others = len(names) - NAMES_SHOWN
+    return listed([*names[:NAMES_SHOWN], counted(others, "other")] if others > 1 else names)

@@ -1,0 +1,189 @@
+"""What to change: remedies with which a violation is gone and no other appears, as patches.
+
+A remedy that leaves the violation or causes another has a counterexample of its own, whose remedies are tried on top of it. So
+two replicas get their budget, and the budget gets its spread constraint.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from heapq import heappop, heappush
+from itertools import count
+from typing import Any
+
+import yaml
+
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, ref_of
+
+SUGGESTIONS_MAX = 2
+REMEDIES_MAX = 3
+"""A suggestion combines at most this many remedies."""
+ATTEMPTS_MAX = 10
+"""The number of changes that are explored for one violation."""
+STATES_MAX = 60_000
+"""No further change is explored after this many states. Unlike a time limit, this gives the same advice on every machine."""
+EFFORT = 400_000
+"""For each search with a change, which may have far more states than the original: a few seconds."""
+
+Changes = Mapping[Ref, Json | None]
+
+
+class Adviser:
+    """Finds suggestions for the violations of one problem. What it has explored for one serves the others."""
+
+    def __init__(self, problem: Problem, events: Sequence[str], limits: Limits) -> None:
+        self._problem, self._limits = problem, limits
+        self._objects = {ref_of(value): value for value in problem.objects}
+        self._asked = tuple(events)
+        # Who asks only for a drain must learn that a change blocks the next rollout.
+        self._events = tuple(dict.fromkeys([*events, *DEFAULT_EVENTS]))
+        self._outcomes: dict[tuple[str, tuple[Ref, ...], str], Outcome] = {}
+        self._states = 0
+
+    def suggest(self, counterexample: Counterexample, place_of: Callable[[Ref], str]) -> tuple[list[Json], bool]:
+        """Return suggestions, those that keep the guarantee first, and whether the search for them has ended by itself."""
+        found, is_complete = [], True
+        try:
+            for chosen in self._working(counterexample):
+                found.append(self._described(chosen, place_of))
+                if len(found) == SUGGESTIONS_MAX:
+                    break
+        except LimitReached:
+            is_complete = False
+        return sorted(found, key=lambda each: not each["keeps_guarantee"]), is_complete
+
+    def _working(self, counterexample: Counterexample) -> Iterator[tuple[Remedy, ...]]:
+        """Yield combinations of remedies that work, the cheapest first."""
+        queue: list[tuple[float, int, tuple[Remedy, ...]]] = []
+        order, tried = count(), {_key({})}
+
+        def extend(chosen: tuple[Remedy, ...], cause: Counterexample) -> None:
+            for remedy in remedies(cause, self._with(_changes(chosen))):
+                longer = (*chosen, remedy)
+                if (key := _key(_changes(longer))) not in tried:
+                    tried.add(key)
+                    heappush(queue, (sum(map(_cost, longer)), next(order), longer))
+
+        extend((), counterexample)
+        longest = REMEDIES_MAX
+        for _ in range(ATTEMPTS_MAX):
+            if not queue:
+                return
+            chosen = heappop(queue)[2]
+            verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen))
+            if isinstance(verdict, Counterexample) and verdict.event not in self._asked:
+                # It holds in all that the user checks, so it is offered after the others, with what it costs.
+                harm = Remedy("", {}, f"in the event {verdict.event}, {verdict.violation.message}")
+                heappush(queue, (sum(map(_cost, chosen)) + 1.25, next(order), (*chosen, harm)))
+            if verdict is True:
+                yield chosen
+                # Once something works, only alternatives that are as small are worth their time.
+                longest = len(chosen)
+                queue[:] = sorted(each for each in queue if len(each[2]) <= longest or not each[2][-1].objects)
+            elif verdict and len(chosen) < longest:
+                extend(chosen, verdict)
+
+    def _verdict(self, counterexample: Counterexample, changes: Changes) -> Counterexample | bool:
+        """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
+        group, target = counterexample.group, _identity(counterexample)
+        for event in dict.fromkeys([counterexample.event, *self._events]):
+            try:
+                after = self._outcome(changes, group, event)
+            except InvalidInput:  # the API server rejects the change
+                return False
+            if not after.counterexamples and Verdict.UNKNOWN not in after.properties.values():
+                if event == counterexample.event and not _is_mended(counterexample, after, changes):
+                    return False
+                continue
+            before = self._outcome({}, group, event)
+            tolerated = {*map(_identity, before.counterexamples)} - {target}
+            if new := next((each for each in after.counterexamples if _identity(each) not in tolerated), None):
+                return new
+            is_open = Verdict.UNKNOWN in after.properties.values() or bool(after.reasons)
+            if is_open and (event == counterexample.event or not before.reasons):
+                return False
+        return True
+
+    def _outcome(self, changes: Changes, group: tuple[Ref, ...], event: str) -> Outcome:
+        key = _key(changes), group, event
+        if key not in self._outcomes:
+            self._limits.check()
+            if self._states > STATES_MAX:
+                raise LimitReached(f"{STATES_MAX} states")
+            problem = replace(self._problem, objects=tuple(self._with(changes).values()))
+            [self._outcomes[key]] = explore(problem, [event], self._limits, only=group, effort=EFFORT).outcomes
+            self._states += self._outcomes[key].states
+        return self._outcomes[key]
+
+    def _with(self, changes: Changes) -> dict[Ref, Json]:
+        return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
+
+    def _described(self, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Json:
+        """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
+        drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
+        documents = [*self._documents(_changes(chosen), place_of)]
+        return {
+            "what": "; ".join(remedy.what for remedy in chosen if remedy.objects),
+            "keeps_guarantee": not drawbacks,
+            "drawback": "; ".join(drawbacks) or None,
+            "patch": "---\n".join(documents),
+            "explored_with": [*(self._events if chosen[-1].objects else self._asked)],
+        }
+
+    def _documents(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
+        for ref, new in changes.items():
+            old = self._objects.get(ref)
+            if ref.kind == "Node":  # no manifest makes a machine
+                continue
+            metadata = {"name": ref.name} | ({} if ref.namespace in ("", "default") else {"namespace": ref.namespace})
+            head = {"apiVersion": (new or old or {})["apiVersion"], "kind": ref.kind, "metadata": metadata}
+            where = " ".join(place_of(ref).split())
+            if new is None:
+                comment, body = f"delete {where}", {"$patch": "delete"}
+            elif old is None:
+                comment, body = "a new object", {"spec": new["spec"]}
+            else:
+                comment, body = f"merge into {where}", _merge_patch(old, new)
+            # Through JSON, shared values become copies, for which YAML needs no anchors.
+            yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
+
+
+def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
+    """Tell a property that holds from one that is no longer checked, as when no pod gets ready any more.
+
+    The exception is a spread constraint that has become a preference, which its drawback says.
+    """
+    violation = counterexample.violation
+    return violation.property in outcome.properties or (violation.property == "spread_kept" and violation.subject in changes)
+
+
+def _identity(counterexample: Counterexample) -> tuple[str, str, Ref | None]:
+    return counterexample.event, counterexample.violation.property, counterexample.violation.subject
+
+
+def _cost(remedy: Remedy) -> float:
+    """Rank a remedy: a change of a manifest comes before another node, and both before giving something up."""
+    return 2.5 if remedy.drawback else 1.5 if any(ref.kind == "Node" for ref in remedy.objects) else 1.0
+
+
+def _changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
+    return {ref: value for remedy in chosen for ref, value in remedy.objects.items()}
+
+
+def _key(changes: Changes) -> str:
+    return json.dumps(sorted(changes.items(), key=lambda each: each[0]), sort_keys=True)
+
+
+def _merge_patch(old: Any, new: Any) -> Any:
+    """Return the JSON merge patch (RFC 7386) from one value to another."""
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return new
+    return {name: _merge_patch(old.get(name), new.get(name)) for name in new | old if old.get(name) != new.get(name)}
