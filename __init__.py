@@ -1,7 +1,7 @@
 """kubeproof: a formal model, a reference and a conformance harness for Kubernetes-style control planes.
 
-`check`, `explore`, `prove`, `simulate` and `schedule` do what the commands of these names do, and return typed results.
-`serve` runs a cluster for tests, and `operator` tests an unmodified operator with faults.
+`check`, `explore`, `manifests`, `prove`, `simulate` and `schedule` do what the commands of these names do, and return typed
+results. `serve` runs a cluster for tests, and `operator` tests an unmodified operator with faults.
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Event, Message, Model, Network, Property, Step
-    from kubeproof.conformance.library.functions import check, explore, prove, schedule, simulate
+    from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
     from kubeproof.conformance.library.operators import operator
     from kubeproof.conformance.library.served import serve
     from kubeproof.conformance.run.verdict import InvalidInput
@@ -42,6 +42,7 @@ __all__ = [
     "Step",
     "check",
     "explore",
+    "manifests",
     "operator",
     "operator_model",
     "prove",
@@ -51,7 +52,7 @@ __all__ = [
 ]
 
 _DEFINED_IN = {
-    **dict.fromkeys(("check", "explore", "prove", "schedule", "simulate"), "conformance.library.functions"),
+    **dict.fromkeys(("check", "explore", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
     **dict.fromkeys(("Event", "Message", "Model", "Network", "Property", "Step"), "conformance.explore.system"),
     "operator": "conformance.library.operators",
     "serve": "conformance.library.served",

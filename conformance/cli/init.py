@@ -2,17 +2,26 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from pathlib import Path
 
 import click
 
-TABLE = """\
-[tool.kubeproof]
+from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.run.files import replacing
+
+RECORDINGS = """\
 # What `kubeproof verify` checks. Files may be patterns.
 check = ["traces/*.ndjson"]  # recordings in any format that `kubeproof check` reads
 explore = []                 # scenarios: YAML files, or names that `kubeproof explore --list` prints
 models = []                  # models in your own Python files: FILE.py or FILE.py:NAME
+"""
+MANIFESTS = """\
+# What `kubeproof verify` checks. An entry is a file, a folder, a pattern, or a table with a command that prints manifests.
+# A table may also have nodes, zones, node_size, events and the other options of `kubeproof manifests`.
+manifests = [
+{entries}]
 """
 EXAMPLE = Path(__file__).parents[2] / "traces" / "good-plain.ndjson"
 
@@ -21,26 +30,40 @@ EXAMPLE = Path(__file__).parents[2] / "traces" / "good-plain.ndjson"
 def init() -> int:
     """Prepare a repository of your own.
 
-    It adds a table [tool.kubeproof] to pyproject.toml, which says what `kubeproof verify` checks here, and a folder `traces` with
-    a first recording, unless there is one.
+    It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests: in the
+    table [tool.kubeproof] of pyproject.toml, or without that file in kubeproof.toml. Otherwise it adds the table, and a folder
+    `traces` with a first recording, unless there is one.
 
     \b
     Example:
       kubeproof init && kubeproof verify
     """
-    from kubeproof.conformance.run.files import replacing
-    from kubeproof.conformance.scenarios.project import FILE, read_project
+    from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
+    from kubeproof.conformance.systems.kubernetes.manifests.inputs.rendering import rendering_commands
 
     folder = Path()
     if read_project(folder) is not None:
-        raise click.ClickException(f"{FILE} has a table [tool.kubeproof] already")
-    path, traces = folder / FILE, folder / "traces"
-    before = path.read_text("utf-8") if path.exists() else ""
-    with replacing(str(path), "init") as file:
-        file.write((before + ("\n" if before.endswith("\n") else "\n\n" if before else "") + TABLE).encode())
-    click.echo(f"{FILE}: [tool.kubeproof] says what `kubeproof verify` checks")
-    if not traces.exists():
+        is_own = (folder / OWN_FILE).is_file()
+        raise click.ClickException(f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already")
+    if commands := rendering_commands(folder):
+        text = MANIFESTS.format(
+            entries="".join(f"  {{ command = {json.dumps(each, ensure_ascii=False)} }},\n" for each in commands)
+        )
+        name = FILE if (folder / FILE).exists() else OWN_FILE
+        _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
+        for command in commands:
+            click.echo(printable(f"{name}: `kubeproof verify` explores the output of `{command}`"))
+        return 0
+    _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
+    click.echo(f"{FILE}: {TABLE} says what `kubeproof verify` checks")
+    if not (traces := folder / "traces").exists():
         traces.mkdir()
         shutil.copyfile(EXAMPLE, traces / "example.ndjson")
         click.echo("traces/example.ndjson: a recording of three members; put yours beside it")
     return 0
+
+
+def _append(path: Path, text: str) -> None:
+    before = path.read_text("utf-8") if path.exists() else ""
+    with replacing(str(path), "init") as file:
+        file.write((before + ("\n" if before.endswith("\n") else "\n\n" if before else "") + text).encode())

@@ -21,6 +21,7 @@ from kubeproof.conformance.cli.explore import explore
 from kubeproof.conformance.cli.failover_time import failover_time
 from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.cli.interaction import interaction
+from kubeproof.conformance.cli.manifests import manifests
 from kubeproof.conformance.cli.operator import operator
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written
 from kubeproof.conformance.cli.prove import prove, spec
@@ -96,6 +97,7 @@ def cli() -> None:
     Examples:
       kubeproof init                                  prepare a repository of your own
       kubeproof verify                                check everything there; elsewhere, everything that ships
+      helm template . | kubeproof manifests -         explore what rollouts, drains and failures do to a chart
       kubeproof check run.ndjson                      check a recorded run
       kubeproof check --json *.ndjson.gz              a JSON object for each file
       kubeproof interaction campaign.txt              run etcd-io/raft's datadriven files on the reference
@@ -123,6 +125,7 @@ for command in (
     failover_time,
     init,
     interaction,
+    manifests,
     operator,
     prove,
     record,

@@ -8,11 +8,13 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.replay import replayed
@@ -23,13 +25,13 @@ from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.scenarios.project import Subject
+    from kubeproof.conformance.scenarios.project import Project, Subject
     from kubeproof.conformance.workers.cluster import Cluster
 
 
 @click.command()
 @click.option("--quick", is_flag=True, help="20 simulated seeds instead of 200.")
-@click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever pyproject.toml says.")
+@click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep the Runs that show violations in DIR."
 )
@@ -39,16 +41,16 @@ if TYPE_CHECKING:
 def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, cluster: Cluster | None, report: Report) -> int:
     """Check everything.
 
-    In a folder whose pyproject.toml has a table [tool.kubeproof], this is what the table names: recordings, scenarios, models and
-    nodes of your own (`kubeproof init` creates it). Elsewhere it is what ships with kubeproof: recorded runs, proofs, interaction
-    files, explored scenarios and simulated seeds. The time limit is for all of it.
+    In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
+    recordings, scenarios, models and nodes of your own (`kubeproof init` creates it). Elsewhere it is what ships with kubeproof:
+    recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for all of it.
 
     \b
     Examples:
       kubeproof verify --out evidence --junit results.xml
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.scenarios.project import FILE, TABLE, read_project, subjects
+    from kubeproof.conformance.scenarios.project import FILE, TABLE, name_of, read_project, subjects
 
     folder = Path()
     if out is not None:
@@ -69,19 +71,36 @@ def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, clust
         return _verify_shipped(20 if quick else 200, limits, cluster, report)
     for node in project.nodes:
         if not node.scenarios:
-            click.echo(f"{FILE}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
+            click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
     found = [*subjects(project, folder)]
-    if not found:
-        raise click.ClickException(f"{FILE}: {TABLE} names nothing to check")
+    if not found and not project.manifests:
+        raise click.ClickException(f"{name_of(folder)} names nothing to check")
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
-    report = replace(report, required=(*project.require, *report.required), is_single=len(found) == 1)
+    report = replace(report, required=(*project.require, *report.required), is_single=len(found) == 1 and not project.manifests)
+    explored = _manifests(project, folder, out, cluster, report)
     if cluster is not None:
-        return report.work(_distributed(found, limits, cluster, keep_steps), limits)
+        return report.work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")
-    code = report.work((_resumed(_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found), limits)
+    jobs = (_resumed(_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
+    code = report.work(chain(explored, jobs), limits)
     if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
     return code
+
+
+def _manifests(project: Project, folder: Path, out: Path | None, cluster: Cluster | None, report: Report) -> Iterator[Job]:
+    """A job for each event of each entry of `manifests`."""
+    if not project.manifests:
+        return
+    from kubeproof.conformance.scenarios.project import expectations, manifests_of
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+    from kubeproof.conformance.workers.processes import processes
+
+    invariants, accepted = expectations(folder)
+    for settings in manifests_of(project, folder):
+        executor, runs = cluster or processes(available_processors()), None if out is None else str(out)
+        results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
+        yield from event_jobs(settings.subject, results, as_json=report.as_json)
 
 
 def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:

@@ -1,4 +1,4 @@
-"""The functions `kubeproof.check`, `explore`, `prove`, `simulate` and `schedule`.
+"""The functions `kubeproof.check`, `explore`, `manifests`, `prove`, `simulate` and `schedule`.
 
 Engines are imported when they are needed, as on the command line.
 """
@@ -6,12 +6,14 @@ Engines are imported when they are needed, as on the command line.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from inspect import getsourcefile
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.library.outcomes import Checked, Explored, Placed, Proved, Simulated, outcome
+import msgspec
+
+from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, outcome
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -80,6 +82,40 @@ def _source(function: Callable[..., Model]) -> str:
     if file is None or not name.isidentifier():
         raise InvalidInput(name or repr(function), None, "expected a function at the top of a Python file")
     return f"{file}:{name}"
+
+
+def manifests(
+    *paths: Path,
+    events: Iterable[str] = (),
+    deployed: Path | None = None,
+    invariants: Mapping[str, str | Mapping[str, str]] | None = None,
+    accept: Iterable[Mapping[str, str]] = (),
+    out: Path | None = None,
+    suggestions: bool = True,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+    **settings: Any,
+) -> list[Examined]:
+    """Explore what events can do to the workloads in files and folders. There is a result for each event.
+
+    `deployed` is the version from which they are rolled out. `invariants`, `accept` and `settings`, such as nodes=6, zones=3 or
+    command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
+    """
+    from kubeproof.conformance.report.manifests import manifests_lines
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import configured
+    from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
+
+    settings |= {"files": [*map(os.fspath, paths)], "from": [] if deployed is None else [os.fspath(deployed)]}
+    try:
+        wanted = msgspec.convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
+        accepted = [configured(msgspec.convert(each, Accept), "manifests()", None) for each in accept]
+    except msgspec.ValidationError as error:
+        raise InvalidInput("manifests()", None, str(error)) from None
+    limits, folder = Limits(time_limit_s, memory_limit_mb), None if out is None else os.fspath(out)
+    results = results_of(wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions)
+    return [outcome(Examined, each, manifests_lines) for each in results]
 
 
 def prove(

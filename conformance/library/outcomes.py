@@ -166,6 +166,20 @@ class Tested(Outcome, frozen=True, kw_only=True):
     notes: list[str] = []
 
 
+class Examined(Outcome, frozen=True, kw_only=True):
+    """What one event can do to manifests. `violations` and `suggestions` are as in the JSON of `kubeproof manifests`."""
+
+    event: str | None = None
+    distinct: int = 0
+    counterexample: str | None = None
+    violations: list[dict[str, Any]] = []
+    suggestions: list[dict[str, Any]] = []
+    accepted: list[dict[str, Any]] = []
+    notes: list[str] = []
+    assumptions_made: list[str] = []
+    not_modelled: list[str] = []
+
+
 Kind = TypeVar("Kind", bound=Outcome)
 
 

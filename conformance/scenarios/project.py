@@ -1,18 +1,26 @@
-"""`[tool.kubeproof]` in a pyproject.toml: what `kubeproof verify` checks in a repository of one's own."""
+"""kubeproof.toml, or `[tool.kubeproof]` in a pyproject.toml: what `kubeproof verify` checks in a repository of one's own."""
 
 from __future__ import annotations
 
+import re
 import tomllib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import Acceptance
 
 FILE = "pyproject.toml"
+OWN_FILE = "kubeproof.toml"
+"""For repositories without a pyproject.toml. It has the keys of the table, without its heading."""
 TABLE = "[tool.kubeproof]"
 BYTES_MAX = 1 << 20
 
@@ -27,7 +35,8 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
 class Project(msgspec.Struct, forbid_unknown_fields=True):
     """The table. Recordings and scenarios are files or patterns such as traces/*.ndjson; scenarios may be names that ship.
 
-    Models and nodes are programs, which run as tests do. `require` names properties that must be checked.
+    Models and nodes are programs, which run as tests do. `require` names properties that must be checked. Each entry of
+    `manifests` is explored by itself, with all `invariants` and all that the user does `accept`.
     """
 
     check: list[str] = []
@@ -36,6 +45,9 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     models: list[str] = []
     nodes: list[Node] = []
     require: list[str] = []
+    manifests: list[str | Settings] = []
+    invariants: dict[str, Any] = {}
+    accept: list[Accept] = []
 
 
 class Subject(NamedTuple):
@@ -48,22 +60,67 @@ class Subject(NamedTuple):
 
 
 def read_project(folder: Path) -> Project | None:
-    """The table of the pyproject.toml in a folder; None if there is none. Raises InvalidInput."""
-    path = folder / FILE
-    if not path.is_file():
-        return None
+    """The configuration in a folder; None if there is none. Raises InvalidInput."""
+    own, tools = _read_toml(folder / OWN_FILE), _table(_read_toml(folder / FILE))
+    if own is not None and tools is not None:
+        raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
+    table = tools if own is None else _table(own) or own
     try:
-        found = tomllib.loads(read_small(path, BYTES_MAX).decode("utf-8-sig"))
+        return None if table is None else msgspec.convert(table, Project)
+    except msgspec.ValidationError as error:
+        raise InvalidInput(name_of(folder), None, str(error)) from None
+
+
+def name_of(folder: Path) -> str:
+    """What messages call the configuration in a folder."""
+    return str(folder / OWN_FILE) if (folder / OWN_FILE).is_file() else f"{folder / FILE}: {TABLE}"
+
+
+def _read_toml(path: Path) -> dict[str, Any] | None:
+    try:
+        return tomllib.loads(_text(path)) if path.is_file() else None
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
     except RecursionError:
         raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None
-    tools = found.get("tool")
-    table = tools.get("kubeproof") if isinstance(tools, dict) else None
-    try:
-        return None if table is None else msgspec.convert(table, Project)
-    except msgspec.ValidationError as error:
-        raise InvalidInput(str(path), None, f"{TABLE}: {error}") from None
+
+
+def _text(path: Path) -> str:
+    return read_small(path, BYTES_MAX).decode("utf-8-sig")
+
+
+def _table(value: dict[str, Any] | None) -> Any:
+    tools = (value or {}).get("tool")
+    return tools.get("kubeproof") if isinstance(tools, dict) else None
+
+
+def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
+    """The invariants of manifests and their accepted violations, as the configuration in a folder has them."""
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import configured
+
+    if (project := read_project(folder)) is None:
+        return (), []
+    path = folder / (OWN_FILE if (folder / OWN_FILE).is_file() else FILE)
+    lines = _text(path).split("\n")
+
+    def line_with(pattern: str) -> int | None:  # tomllib tells no positions
+        return next((number for number, line in enumerate(lines, 1) if re.match(rf"[^#]*{pattern}", line)), None)
+
+    def line_of(name: str = "invariants", *_: str) -> int | None:
+        return line_with(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
+
+    accepted = [configured(each, str(path), line_with(re.escape(each.reason[:40]))) for each in project.accept]
+    return read_invariants(project.invariants, str(path), line_of), accepted
+
+
+def manifests_of(project: Project, folder: Path) -> Iterator[Settings]:
+    """The manifests that the table names. The files of one pattern belong together."""
+    for each in project.manifests:
+        settings = Settings(files=[each]) if isinstance(each, str) else each
+        yield msgspec.structs.replace(
+            settings, files=[*_files(settings.files, folder)], deployed=[*_files(settings.deployed, folder)]
+        )
 
 
 def subjects(project: Project, folder: Path) -> Iterator[Subject]:
@@ -90,4 +147,4 @@ def _matches(pattern: str, folder: Path) -> list[str]:
             return sorted(map(str, Path(root).glob(pattern.lstrip(root))))
         return sorted(str(path.relative_to(folder)) for path in folder.glob(pattern))
     except ValueError as error:
-        raise InvalidInput(FILE, None, f"{TABLE}: {pattern}: {error}") from None
+        raise InvalidInput(name_of(folder), None, f"{pattern}: {error}") from None

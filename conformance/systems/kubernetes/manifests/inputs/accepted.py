@@ -7,10 +7,13 @@ from collections.abc import Iterable, Iterator
 from difflib import get_close_matches
 from typing import NamedTuple
 
+from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import DECISIVE, Found, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import shown
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
+from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 ANNOTATION = "kubeproof.io/accept"
 LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
@@ -31,14 +34,27 @@ class Acceptance(NamedTuple):
 
     def covers(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
         """Whether it accepts a violation that concerns these objects."""
-        wanted = self.kind and self.kind.lower(), self.namespace, self.name
-        objects = [(kind.lower(), namespace, name) for kind, namespace, name in refs]
-        is_meant = any(all(part in (None, own) for part, own in zip(wanted, each, strict=True)) for each in objects)
+        wanted = self.kind, self.namespace, self.name
+        is_meant = any(all(part in (None, own) for part, own in zip(wanted, each, strict=True)) for each in refs)
         return self.property == property_ and self.event in (None, event) and (is_meant or not any(wanted))
 
     def invalid(self, problem: str) -> InvalidInput:
         """An error that names its place."""
         return InvalidInput(self.file, self.line, f"{self.field}: {problem}")
+
+
+def configured(accept: Accept, file: str, line: int | None) -> Acceptance:
+    """What an entry of the configuration accepts. Raises InvalidInput."""
+    found = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
+    if accept.object is None:
+        return found
+    given, name = re.split("[/ ]", accept.object)
+    kinds = {
+        each: kind.name for kind in KINDS if kind.plural in DECISIVE for each in (kind.singular, kind.plural, *kind.short_names)
+    }
+    if (kind := given.lower().partition(".")[0]) not in kinds:
+        raise found.invalid(f"object: {unknown_value(given, kinds)}")
+    return found._replace(kind=kinds[kind], name=name)
 
 
 def annotated(found: Found) -> Iterator[Acceptance]:

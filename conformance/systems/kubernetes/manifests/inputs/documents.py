@@ -90,9 +90,19 @@ class Document(NamedTuple):
             yield each.key, Document(each.value, replace(self.origin, first_line=line, text=text[counted : each.end]))
 
 
-def read_documents(path: str, limits: Limits) -> Iterator[Document]:
+class Printed(NamedTuple):
+    """The output of a command, which stands for a file."""
+
+    command: str
+    text: bytes
+
+    def __str__(self) -> str:
+        return self.command
+
+
+def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
     """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
-    text = read_text(path, limits)
+    path, text = file if isinstance(file, Printed) else (file, read_text(file, limits))
     begin, line = 0, 1
     for command in [*COMMAND.finditer(text), None]:
         end = command.start() if command else len(text)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Document, Key, Origin, read_documents
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Document, Key, Origin, Printed, read_documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -40,7 +40,7 @@ class Manifest(NamedTuple):
         return f"{self.value['kind']} {name}" if name else str(self.value["kind"])
 
 
-def read_manifests(paths: Iterable[str], limits: Limits, *, is_recursive: bool = True) -> Iterator[Manifest]:
+def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursive: bool = True) -> Iterator[Manifest]:
     """The objects in files and folders, also those in lists. Raises InvalidInput."""
     for path in paths:
         # Some files of a folder may be empty, as templates that are switched off leave them.
@@ -52,7 +52,7 @@ def read_manifests(paths: Iterable[str], limits: Limits, *, is_recursive: bool =
                 limits.check()
                 yield manifest
         if is_empty:
-            raise InvalidInput(path, None, f"expected {EXPECTED}, got an empty file")
+            raise InvalidInput(str(path), None, f"expected {EXPECTED}, got an empty file")
 
 
 def shown(value: Any) -> str:
@@ -61,8 +61,8 @@ def shown(value: Any) -> str:
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
 
 
-def _files(path: str, is_recursive: bool) -> list[str]:
-    if path == "-" or not os.path.isdir(path):
+def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
+    if isinstance(path, Printed) or path == "-" or not os.path.isdir(path):
         return [path]
 
     def fail(error: OSError) -> None:

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import Acceptance, annotated
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import DECISIVE, Decoder, Found, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.nodes import Nodes, completed, invented
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
@@ -41,7 +41,7 @@ class Inputs:
 
 
 def read_inputs(
-    paths: Sequence[str],
+    paths: Sequence[str | Printed],
     limits: Limits,
     *,
     deployed: Sequence[str] = (),
@@ -61,7 +61,7 @@ def read_inputs(
     new = _version(decoder.decoded(read_manifests(paths, limits), namespace))
     old = _version(Decoder(decoder.resources, is_strict=False).decoded(read_manifests(deployed, limits), namespace))
     if not any(template_of(each.value) for each in new):
-        raise InvalidInput(paths[0], None, f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}")
+        raise InvalidInput(str(paths[0]), None, f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}")
     said = [*decoder.remarks.values()]
     has_nodes = any(each.kind.name == "Node" for each in (*new, *old))
     if has_nodes and any(nodes):

@@ -1,0 +1,144 @@
+"""`kubeproof manifests`: what a rollout, a drain or a lost zone can do to your workloads."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+    from kubeproof.conformance.workers.cluster import Cluster
+
+PROGRESS_PERIOD_S = 15
+COUNT = click.IntRange(min=1)
+
+
+@click.command()
+@click.argument("files", metavar="FILE...", nargs=-1, required=True)
+@click.option(
+    "--event",
+    "events",
+    multiple=True,
+    metavar="EVENT",
+    help="install, rollout, bad_rollout, drain, upgrade, node_loss, zone_loss, scale or failover; A+B at once, A,B in turn. "
+    "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss.",
+)
+@click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")
+@click.option("--nodes", type=COUNT, metavar="N", help="Invent N nodes. Default: what the pods need, and one to spare a zone.")
+@click.option("--zones", type=COUNT, metavar="N", help="Spread them over N zones. Default: 3.")
+@click.option("--node-size", metavar="cpu=4,memory=16Gi", help="What each offers to pods. Default: capacity for all pods.")
+@click.option("--namespace", "-n", metavar="NAME", help="For objects without one. Default: that of their chart, or default.")
+@click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
+@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every state at rest. Repeatable.")
+@click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
+@click.option(
+    "--scores",
+    type=click.Choice(["even", "any"]),
+    default="even",
+    help="Pods go to the best nodes of an evenly loaded cluster (default), or to any node that fits.",
+)
+@click.option("--ignore-unknown-fields", is_flag=True, help="Name unknown fields and omit them, instead of rejecting the input.")
+@click.option("--seed", type=int, default=0, metavar="S", help="For the random walks that follow an unfinished search.")
+@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Write a Run of each violation to DIR.")
+@click.option("--suggestions/--no-suggestions", default=True, help="Search for small changes that fix each violation.")
+@click.option("--verbose", is_flag=True, help="Print every violation in full.")
+@click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
+@cluster_option
+@engine_options
+def manifests(
+    always: Sequence[str],
+    eventually: Sequence[str],
+    out: str | None,
+    suggestions: bool,
+    verbose: bool,
+    jobs: int | None,
+    cluster: Cluster | None,
+    report: Report,
+    **settings: Any,
+) -> int:
+    """Explore what rollouts, drains and failures can do to your workloads.
+
+    FILE has manifests or the dump of a cluster, in YAML or JSON; it may be a folder, or - for standard input. No cluster is
+    called. Invariants and accepted violations are also read from kubeproof.toml or pyproject.toml. The limits are for all events.
+
+    \b
+    Examples:
+      helm template . | kubeproof manifests - --nodes 6 --zones 3
+      kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
+      kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
+    """
+    from kubeproof.conformance.scenarios.project import expectations
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
+    from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+    from kubeproof.conformance.workers.processes import processes
+
+    wanted = Settings(**settings)
+
+    def results(limits: Limits) -> list[Result]:
+        invariants, accepted = expectations(Path())
+        invariants += (*_invariants("always", always), *_invariants("eventually", eventually))
+        executor = cluster or processes(jobs or available_processors())
+        with _progress() as show:
+            return results_of(
+                wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=suggestions
+            )
+
+    return report.work(event_jobs(wanted.subject, results, as_json=report.as_json, verbose=verbose))
+
+
+def event_jobs(subject: str, results: Callable[[Limits], list[Result]], *, as_json: bool, verbose: bool = False) -> Iterator[Job]:
+    """A job for each event. The first one explores them all, so that its errors are reported as those of any subject."""
+    from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
+
+    found: list[Result] = []
+
+    def result(number: int, _subject: str, limits: Limits) -> Result:
+        found.extend([] if number else results(limits))
+        return found[number]
+
+    lines = partial(manifests_lines, verbose=verbose)
+    yield Job("manifests", subject, partial(result, 0), lines)
+    yield from (Job("manifests", subject, partial(result, number), lines) for number in range(1, len(found)))
+    for line in closing_lines(found) if found and not as_json else ():
+        print(printable(line), flush=True)
+
+
+def _invariants(when: str, texts: Sequence[str]) -> Iterator[Invariant]:
+    from kubeproof.conformance.systems.kubernetes.invariants import EXAMPLE, NAME, read_invariants
+
+    for text in texts:
+        name, _, expression = text.partition("=")
+        if not NAME.fullmatch(name.strip()):
+            raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
+        yield from read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
+
+
+@contextmanager
+def _progress() -> Iterator[Callable[[int, int], None]]:
+    """Show how many searches have ended: on a terminal all the time, and in a log now and then."""
+    due = time.monotonic() + PROGRESS_PERIOD_S
+    with progress() as show:
+
+        def count(done: int, total: int) -> None:
+            nonlocal due
+            text = f"{done:,} of {total:,} searches have ended"
+            if show:
+                show(text)
+            elif time.monotonic() > due:
+                click.echo(text, err=True)
+                due = time.monotonic() + PROGRESS_PERIOD_S
+
+        yield count

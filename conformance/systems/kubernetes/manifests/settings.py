@@ -1,0 +1,42 @@
+"""What a user asks for: the same on the command line, in Python and in the configuration of a repository."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+import msgspec
+
+Count = Annotated[int, msgspec.Meta(ge=1)]
+Text = Annotated[str, msgspec.Meta(pattern=r"\S")]
+
+
+class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """Manifests that are explored together: those in `files`, and those that a `command` prints. The rest is as the options."""
+
+    files: list[str] = []
+    command: Text | None = None
+    deployed: list[str] = msgspec.field(default=[], name="from")
+    events: list[str] = []
+    nodes: Count | None = None
+    zones: Count | None = None
+    node_size: str | None = None
+    namespace: Text | None = None
+    single_replicas: bool = False
+    scores: Literal["even", "any"] = "even"
+    seed: int = 0
+    ignore_unknown_fields: bool = False
+
+    @property
+    def subject(self) -> str:
+        """The name of the manifests in results."""
+        return " ".join([*filter(None, [self.command]), *self.files])
+
+
+class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """A known violation. `object` is a workload, Service or budget, as kubectl names it: deployment/web."""
+
+    property: str
+    reason: Text
+    event: str | None = None
+    object: Annotated[str, msgspec.Meta(pattern=r"^[\w.]+[/ ][^/\s]+$")] | None = None
+    namespace: str | None = None
