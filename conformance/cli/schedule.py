@@ -18,14 +18,14 @@ from kubeproof.conformance.run.verdict import Result
     metavar="FILE...",
     multiple=True,
     required=True,
-    help="What `kubectl get -o json` or `-o yaml` has printed.",
+    help="What `kubectl get -o json`, `-o yaml` or `kubectl cluster-info dump -A` has printed.",
 )
 @click.argument("more", metavar="", nargs=-1)
 @click.option(
     "--pod",
     metavar="POD",
     required=True,
-    help="The manifest of a pod or of a Deployment, Job and so on, or NAMESPACE/NAME of a pod in the cluster.",
+    help="The manifests of pods, Deployments, Jobs and so on, or NAMESPACE/NAME of a pod in the cluster.",
 )
 @click.option("--config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--plugins", metavar="FILE.py", help="Plugins of your own.")
@@ -40,7 +40,7 @@ def schedule(
     without_bugs: bool,
     report: Report,
 ) -> int:
-    """Predict where kube-scheduler places a pod, and why not elsewhere.
+    """Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.
 
     It reads files only, and never calls a cluster. FILE is compressed or not, or - for standard input.
 

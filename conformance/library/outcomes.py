@@ -130,6 +130,7 @@ class Placed(Outcome, frozen=True, kw_only=True):
     scores: dict[str, dict[str, int]] = {}
     preemption: dict[str, Any] | None = None
     ignored: dict[str, int] = {}
+    pods: list[dict[str, str | None]] = []
 
 
 class Group(msgspec.Struct, frozen=True):

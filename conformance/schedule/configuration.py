@@ -9,7 +9,7 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.schedule.objects import read_values
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import read_documents
 from kubeproof.impl.scheduler.configuration import API_VERSION, KIND, Configuration, read
 from kubeproof.impl.scheduler.framework import Plugin
 from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration
@@ -34,9 +34,9 @@ def configured(config: str | None, plugins: str | None, limits: Limits) -> Itera
 
 
 def _read_value(path: str, limits: Limits) -> Any:
-    values = [*read_values(path, f"a {KIND}", limits)]
+    values = [each.value for each in read_documents(path, limits)]
     if len(values) != 1:
-        raise InvalidInput(path, None, f"expected one {KIND}, got {len(values)}")
+        raise InvalidInput(path, None, f"expected one {KIND}, got {len(values) or 'an empty file'}")
     return values[0]
 
 

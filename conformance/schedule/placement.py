@@ -1,19 +1,27 @@
-"""Predicts what kube-scheduler decides about one pod."""
+"""Predicts what kube-scheduler decides about a pod, or about all pods of a manifest."""
 
 from __future__ import annotations
 
 import json
+import os
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import redirect_stdout
+from dataclasses import replace
+from functools import partial
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.schedule.applying import change_of
 from kubeproof.conformance.schedule.configuration import configured
-from kubeproof.conformance.schedule.new_pod import Wanted, find_pod
-from kubeproof.conformance.schedule.objects import read_objects
+from kubeproof.conformance.schedule.installation import Attempt, Installed, install, snapshot_of
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.admission import invalid
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.sentences import listed
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,
@@ -26,6 +34,8 @@ from kubeproof.impl.scheduler.framework import (
     schedule,
 )
 from kubeproof.impl.scheduler.framework.bugs import CORRECT
+from kubeproof.impl.scheduler.plugins.claims import all_claim_names, claim, is_bound, storage_class
+from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 
 KIND = "placement"
 SCHEDULABLE = "schedulable"
@@ -36,6 +46,7 @@ NEEDED = {
 }
 """The resources on which a decision depends if the pod has a field."""
 NAMED_MAX = 3
+VERSION_LABELS = ("pod-template-hash", "controller-revision-hash")
 UNBOUND = "unbound immediate PersistentVolumeClaims"
 """Part of kube-scheduler's message about a pod that waits for the volume controller."""
 
@@ -58,75 +69,75 @@ def place(
     *,
     without_bugs: bool = False,
 ) -> Result:
-    """Decide where a pod of a cluster would go. `wanted` is its name, or the file of its manifest. Raises InvalidInput.
+    """Decide where pods would go. `wanted` is the name of one in the cluster, or a file with manifests. Raises InvalidInput.
 
     `config` and `plugins` are files (configuration.py). What plugins print goes to standard error. The decision has the known
     bugs of kube-scheduler, as it is to predict what that does.
     """
     begun = time.perf_counter()
+    decoder = Decoder(is_strict=False)
     try:
-        ignored: Counter[str] = Counter()
-        found = find_pod(wanted, [each for path in files for each in read_objects(path, limits, ignored)], limits, ignored)
+        cluster = decoder.decoded(read_manifests(files, limits))
+        manifest = _manifest(wanted, cluster, decoder, limits)
+        if not any(each.kind.name == "Node" for each in (*cluster, *manifest)):
+            raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
+        workloads = [each for each in manifest if template_of(each.value)]
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
             profiles = [each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.profiles]
-            decision, placed = _decide_replicas(found, wanted, _profile(found, wanted, profiles), limits)
+            decide = partial(_decide, wanted, profiles)
+            if len(workloads) == 1 and workloads[0].kind.name == "Pod" and workloads[0].is_saved:
+                installed = _placed_anew(workloads[0], [*cluster, *manifest], decide)
+            else:
+                change = change_of(cluster, manifest)
+                installed, workloads = install(change, decide, limits), change.workloads
         limits.check()
     except LimitReached as limit:
         return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
-    verdict, broken = (Verdict.HOLDS, None) if decision.node else (Verdict.VIOLATED, SCHEDULABLE)
-    notes = [f"{placed} of {found.replicas} new replicas were placed"] if found.replicas > 1 else []
-    if undecided := _undecided(found, decision, placed):
-        verdict, broken, notes = Verdict.UNKNOWN, None, [*notes, undecided]
-    message = " ".join([_message(decision), *[f"({each})" for each in (*notes, *_omissions(found, ignored))]])
-    fields = details(decision) | {"ignored": dict(ignored)}
+    verdict, texts, shown = _judged(installed, workloads)
+    omissions = _omissions(installed, [*cluster, *manifest], decoder)
+    message = " ".join([texts[0], *[f"({each})" for each in (*texts[1:], *omissions)]])
+    pods = [
+        {"workload": str(each.workload), "pod": _name(each), "node": each.decision.node or None}
+        for each in installed.attempts.values()
+    ]
+    fields = (details(shown.decision) | {"pod": _name(shown)} if shown else {"node": None}) | {
+        "pods": pods,
+        "ignored": dict(decoder.ignored),
+    }
+    broken = SCHEDULABLE if verdict is Verdict.VIOLATED else None
     return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, fields)
 
 
-def _decide_replicas(found: Wanted, wanted: str, profile: Profile, limits: Limits) -> tuple[Decision, int]:
-    """The decision about the first replica, or about the first that fits nowhere, and how many were placed before that."""
-    first = decision = _decide(found, wanted, profile)
-    value, snapshot, placed = found.pod, first.state.snapshot, 0
-    while decision.node:
-        placed += 1
-        if placed == found.replicas or _depends_on_others(found):
-            return first, placed
-        limits.check()
-        bound = PodInfo(value | {"spec": value["spec"] | {"nodeName": decision.node}})
-        snapshot = snapshot.with_node(snapshot.nodes[decision.node].with_pod(bound))
-        name = f"{first.state.pod.name}-replica-{placed + 1}"
-        value = value | {"metadata": value["metadata"] | {"name": name, "uid": name}}
-        decision = schedule(profile, PodInfo(value), snapshot)
-    return decision, placed
+# ---- what is placed
 
 
-def _depends_on_others(found: Wanted) -> bool:
-    """Whether a further replica depends on what controllers do about the first: they bind volumes and count quotas."""
-    namespace = found.pod["metadata"]["namespace"]
-    has_quota = any(each["metadata"]["namespace"] == namespace for each in found.lists.get("resourcequotas", []))
-    return has_quota or any(each.keys() & {"persistentVolumeClaim", "ephemeral"} for each in found.pod["spec"].get("volumes", []))
+def _manifest(wanted: str, cluster: Sequence[Found], decoder: Decoder, limits: Limits) -> list[Found]:
+    """The objects in a file or folder, or the pod NAMESPACE/NAME; without a namespace, that of the namespace default."""
+    pods = {"/".join(each.ref[1:]): each for each in cluster if each.kind.name == "Pod"}
+    given = wanted.removeprefix("pod/")  # as `kubectl get -o name` prints it
+    name = given if "/" in given else f"default/{given}"
+    if wanted == "-" or os.path.isfile(wanted) or (name not in pods and os.path.isdir(wanted)):
+        found = replace(decoder, is_strict=True).decoded(read_manifests([wanted], limits))
+        if not any(template_of(each.value) for each in found):
+            kinds = listed(dict.fromkeys(each.kind.name for each in found)) or "none"
+            raise InvalidInput(wanted, None, f"expected a Pod, or an object with the template of one, got {kinds}")
+        return found
+    if name not in pods:
+        elsewhere = [each for each in pods if each.endswith(f"/{given}")]
+        hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else similar(name, pods)
+        raise InvalidInput("--pod", None, f"expected a file or a pod of the cluster, got {given}{hint}")
+    return [pods[name]._replace(is_saved=True)]
 
 
-def _undecided(found: Wanted, decision: Decision, placed: int) -> str | None:
-    """Why the decision does not settle whether all pods get a node."""
-    if decision.node:
-        return "the others depend on volumes or quotas, and were not checked" if placed < found.replicas else None
-    offered = {each["metadata"]["name"] for each in found.lists.get("storageclasses", [])}
-    offered |= {each["spec"].get("storageClassName", "") for each in found.lists.get("persistentvolumes", [])}
-    may_be_bound = any(each["spec"].get("storageClassName", "") in offered for each in found.new_claims)
-    return "the volume controller may bind the new claim first" if may_be_bound and UNBOUND in decision.message else None
+def _placed_anew(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
+    """Decide about a pod of the cluster as if it had no node yet."""
+    spec = {name: each for name, each in found.value["spec"].items() if name != "nodeName"}
+    pod = found.value | {"spec": spec, "status": {} if "nodeName" in found.value["spec"] else found.value.get("status", {})}
+    others = {each.ref: each for each in cluster if each.ref != found.ref}
+    return Installed({"": Attempt(found.ref, decide(PodInfo(pod), snapshot_of(others.values())))})
 
 
-def _decide(found: Wanted, wanted: str, profile: Profile) -> Decision:
-    if not found.lists.get("nodes"):
-        raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
-    decision = schedule(profile, PodInfo(found.pod), Snapshot.of_lists(found.lists))
-    if decision.rejection and not decision.rejection.is_rejection:
-        raise InvalidInput(wanted, None, decision.message)
-    return decision
-
-
-def _profile(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Profile:
-    pod = PodInfo(found.pod)
+def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Snapshot) -> Decision:
     profile = next((each for each in profiles if each.scheduler_name == pod.scheduler_name), None)
     if profile is None:
         names = " or ".join(each.scheduler_name for each in profiles)
@@ -134,28 +145,86 @@ def _profile(found: Wanted, wanted: str, profiles: Sequence[Profile]) -> Profile
     for plugin in profile.pre_enqueue:
         if status := plugin.pre_enqueue(pod):
             raise InvalidInput(wanted, None, f"the pod is not scheduled yet: {', '.join(status.reasons)}")
-    return profile._replace(percentage_of_nodes_to_score=100, score=profile.score or (AllEqual(),))
+    decision = schedule(profile._replace(percentage_of_nodes_to_score=100, score=profile.score or (AllEqual(),)), pod, snapshot)
+    if decision.rejection and not decision.rejection.is_rejection:
+        raise InvalidInput(wanted, None, decision.message)
+    return decision
 
 
-def _message(decision: Decision) -> str:
-    pod, made = decision.state.pod, decision.post_filter and decision.post_filter.chosen
-    text = decision.message
+# ---- the result
+
+
+def _judged(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, list[str], Attempt | None]:
+    """The verdict, its message and notes, and the decision that shows it: the first pod that fits nowhere, or the first pod."""
+    attempts = [*installed.attempts.values()]
+    for each in workloads:
+        if each.ref in installed.rejections and not any(ref == each.ref for ref, _ in (*attempts, *installed.kept)):
+            raise invalid(each, f"the API server rejects what it creates: {installed.rejections[each.ref]}")
+    counts = [text for each in workloads for text in _counted(each, installed, is_named=len(workloads) > 1)]
+    pending = sorted((each for each in attempts if not each.decision.node), key=lambda each: _awaits_volume(each.decision))
+    if pending and not _awaits_volume(pending[0].decision):
+        return Verdict.VIOLATED, [_message(pending[0]), *counts], pending[0]
+    if installed.rejections:
+        ref, reason = next(iter(installed.rejections.items()))
+        return Verdict.VIOLATED, [f"the API server rejects a pod of {ref}: {reason}", *counts], None
+    if pending:
+        note = "the provisioner chooses the zone of a new volume before the pod is scheduled"
+        return Verdict.UNKNOWN, [_message(pending[0]), *counts, note], pending[0]
+    if not attempts:
+        return Verdict.HOLDS, [f"{listed(str(each.ref) for each in workloads)}: no new pod is created"], None
+    return Verdict.HOLDS, [_message(attempts[0]), *counts], attempts[0]
+
+
+def _counted(workload: Found, installed: Installed, *, is_named: bool) -> Iterator[str]:
+    decisions = [each.decision for each in installed.attempts.values() if each.workload == workload.ref]
+    versions = {tuple(map(each.state.pod.labels.get, VERSION_LABELS)) for each in decisions}
+    kept = sum(ref == workload.ref and tuple(map(pod.labels.get, VERSION_LABELS)) in versions for ref, pod in installed.kept)
+    wanted = max(len(decisions), workload.value["spec"].get("replicas", 0) - kept) if decisions else 0
+    if wanted > 1 or is_named:
+        placed = sum(bool(each.node) for each in decisions)
+        yield f"{f'{workload.ref}: ' * is_named}{placed} of {wanted} new replicas were placed"
+
+
+def _awaits_volume(decision: Decision) -> bool:
+    """Whether a pod is only pending because no provisioner runs here."""
+    pod, snapshot = decision.state.pod, decision.state.snapshot
+    claims = [claim(snapshot, pod.namespace, name) for name in all_claim_names(pod)]
+    classes = [storage_class(snapshot, each) for each in claims if each and not is_bound(each)]
+    return UNBOUND in decision.message and all(
+        each and each.object.get("provisioner", "") not in NO_PROVISIONER for each in classes
+    )
+
+
+def _name(attempt: Attempt) -> str:
+    """A pod with a random name is called as its workload."""
+    pod = attempt.decision.state.pod
+    return f"{pod.namespace}/{pod.name if attempt.workload.kind in ('Pod', 'StatefulSet') else attempt.workload.name}"
+
+
+def _message(attempt: Attempt) -> str:
+    decision = attempt.decision
+    text, made = decision.message, decision.post_filter and decision.post_filter.chosen
     if decision.node:
         named, others = decision.best[:NAMED_MAX], len(decision.best) - NAMED_MAX
-        text = f"{'/'.join(pod.key)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
+        text = f"{_name(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif made:
         text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} makes room on {made.node}."
     return text
 
 
-def _omissions(found: Wanted, ignored: Counter[str]) -> Iterator[str]:
-    """What the decision may depend on and the files lack, and what they have that was not considered."""
-    spec = json.dumps(found.pod["spec"])
-    needed = ["pods", *[each for field, resources in NEEDED.items() if f'"{field}"' in spec for each in resources]]
-    if missing := [each for each in needed if each not in found.lists]:
+def _omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
+    """What the decisions may depend on and the files lack, and what they have that was not considered."""
+    specs = json.dumps([each.decision.state.pod.spec for each in installed.attempts.values()])
+    needed = ["pods", *[each for field, resources in NEEDED.items() if f'"{field}"' in specs for each in resources]]
+    present = {each.kind.plural for each in objects}
+    if missing := [each for each in needed if each not in present]:
         yield f"the files have no {', '.join(missing)}"
-    if ignored:
+    namespaces = sorted({each.ref.namespace for each in objects if each.kind.name == "Pod" and each.is_saved})
+    if "namespaces" not in present and "kube-system" in namespaces and len(namespaces) <= 2:  # `cluster-info dump` without -A
+        yield f"the files have no pods outside of {listed(namespaces)}"
+    if ignored := decoder.ignored + Counter({"hook of Helm": len(decoder.hooks)}):
         yield f"ignored: {', '.join([f'{count} {kind}' for kind, count in sorted(ignored.items())])}"
+    yield from [*decoder.remarks.values()][:NAMED_MAX]
 
 
 def details(decision: Decision) -> dict[str, object]:

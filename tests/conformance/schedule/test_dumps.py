@@ -72,9 +72,9 @@ def test_admission_reads_saved_objects(placed, is_in_manifest, form, given, mani
     [
         (new("Namespace", "default", metadata={"deletionTimestamp": NOW}), "because it is being terminated"),
         (new("ResourceQuota", "few", status={"hard": {"pods": "1"}, "used": {"pods": "1"}}), "exceeded quota: few"),
-        (URGENT | {"apiVersion": "v1"}, r"items\[2\]: PriorityClass: apiVersion: expected scheduling.k8s.io/v1, got 'v1'"),
+        (URGENT | {"apiVersion": "v1"}, "cluster:1: PriorityClass urgent: apiVersion: expected scheduling.k8s.io/v1, got 'v1'"),
         (listed() | {"metadata": {"continue": "more"}}, "metadata.continue: expected a whole list"),
-        (LIMITS | {"metadata": {"name": ".."}}, "LimitRange: metadata: expected a valid name"),
+        (LIMITS | {"metadata": {"name": ".."}}, "LimitRange ..: metadata: expected a valid name"),
     ],
 )
 def test_what_cannot_be_placed_is_invalid(placed, given, message):
@@ -113,10 +113,9 @@ def test_a_claim_that_exists_keeps_its_volume(placed):
 def test_what_is_not_considered_is_named(placed):
     hook = new("MutatingWebhookConfiguration", "mesh", "admissionregistration.k8s.io/v1")
     custom = new("Node", "only", "longhorn.io/v1beta2")
-    result = placed([hook, custom, custom], workload(), workload("DaemonSet"))
+    result = placed([hook, custom, custom], workload())
     assert result.message == (
-        "default/web goes to only "
-        "(ignored: 1 DaemonSet.apps, 1 MutatingWebhookConfiguration.admissionregistration.k8s.io, 2 Node.longhorn.io)"
+        "default/web goes to only (ignored: 1 MutatingWebhookConfiguration.admissionregistration.k8s.io, 2 Node.longhorn.io)"
     )
     assert result.details["ignored"]["Node.longhorn.io"] == 2
 
@@ -126,8 +125,87 @@ def test_all_replicas_must_fit(placed):
     assert placed([], workload(spec=small, replicas=3)).verdict is Verdict.HOLDS
     result = placed([], workload(spec=small, replicas=4))
     assert (result.verdict, result.message.endswith("(3 of 4 new replicas were placed)")) == (Verdict.VIOLATED, True)
-    running = pod("", "0", nodeName="only") | {"metadata": {"name": "web-a", "labels": {"app": "web"}}}
-    assert placed([running], workload(spec=small, replicas=4)).verdict is Verdict.HOLDS
+
+
+def running(kind, owner, name, spec, **labels):
+    """A ready pod of a workload, on the only node."""
+    reference = {"apiVersion": "apps/v1", "kind": kind, "name": owner, "uid": owner, "controller": True}
+    metadata = {"labels": {"app": "web", **labels}, "ownerReferences": [reference]}
+    status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": NOW}]}
+    return saved(new("Pod", name, metadata=metadata, spec=spec | {"nodeName": "only"}, status=status))
+
+
+@pytest.mark.parametrize(
+    ("strategy", "verdict"),
+    [
+        ({}, "violated"),
+        ({"type": "Recreate"}, "holds"),
+        ({"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}, "holds"),
+        ({"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}, "holds"),
+    ],
+)
+def test_a_new_version_needs_capacity_beside_the_old(placed, strategy, verdict):
+    spec = pod("web")["spec"]
+    earlier = running("ReplicaSet", "web-abc", "web-abc-1", spec, **{"pod-template-hash": "abc"})
+    assert placed([earlier], workload(strategy=strategy, minReadySeconds=5000, progressDeadlineSeconds=6000)).verdict.value == verdict
+
+
+def test_a_workload_that_does_not_change_needs_no_pod(placed):
+    earlier = running("ReplicaSet", "web-abc", "web-abc-1", pod("web")["spec"], **{"pod-template-hash": "abc"})
+    result = placed([saved(workload()), earlier], workload())
+    assert (result.verdict, result.message) == (Verdict.HOLDS, "Deployment web: no new pod is created")
+    assert placed([saved(workload()), earlier], workload(replicas=2)).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("kind", "name"), [("StatefulSet", "web-0"), ("DaemonSet", "web-x")])
+@pytest.mark.parametrize(("cpu", "verdict"), [("900m", "holds"), ("1100m", "violated")])
+def test_a_pod_that_is_replaced_frees_its_capacity(placed, kind, name, cpu, verdict):
+    labels = {"controller-revision-hash": "abc", "pod-template-generation": "1"}
+    result = placed([running(kind, "web", name, pod("web")["spec"], **labels)], workload(kind, pod("web", cpu)["spec"]))
+    assert (result.verdict.value, len(result.details["pods"])) == (verdict, 1)
+
+
+def test_workloads_of_one_file_share_the_nodes(placed):
+    result = placed([], workload(spec=pod("web", "600m")["spec"]), pod("other", "600m"))
+    assert result.verdict is Verdict.VIOLATED
+    assert [each["node"] for each in result.details["pods"]] == ["only", None]
+    assert placed([], workload(spec=pod("web", "400m")["spec"]), pod("other", "600m")).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("replicas", "verdict"), [(2, "holds"), (3, "violated")])
+def test_a_quota_counts_every_replica(placed, replicas, verdict):
+    quota = new("ResourceQuota", "few", spec={"hard": {"pods": "3"}})
+    result = placed([saved(quota)], workload(spec=PLAIN, replicas=replicas))
+    assert (result.verdict.value, "exceeded quota: few" in result.message) == (verdict, verdict == "violated")
+
+
+@pytest.mark.parametrize(("replicas", "verdict"), [(1, "holds"), (2, "violated")])
+@pytest.mark.parametrize("mode", ["Immediate", "WaitForFirstConsumer"])
+def test_each_replica_takes_a_volume(placed, mode, replicas, verdict):
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": "local"}
+    local = new("StorageClass", "local", "storage.k8s.io/v1", provisioner="kubernetes.io/no-provisioner", volumeBindingMode=mode)
+    disk = new("PersistentVolume", "disk", spec=spec | {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/disk"}})
+    claims = [{"metadata": {"name": "data"}, "spec": spec | {"resources": {"requests": {"storage": "1Gi"}}}}]
+    result = placed([local, saved(disk)], workload("StatefulSet", PLAIN, replicas=replicas, volumeClaimTemplates=claims))
+    assert result.verdict.value == verdict, result.message
+
+
+def test_an_autoscaler_sets_the_replicas(placed):
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    spec = {"scaleTargetRef": target, "minReplicas": 2, "maxReplicas": 3}
+    assert (
+        "1 of 2 new replicas"
+        in placed([], workload(), new("HorizontalPodAutoscaler", "web", "autoscaling/v1", spec=spec)).message
+    )
+
+
+def test_endless_replicas_end_with_the_capacity(placed):
+    assert "(1 of 2000000000 new replicas were placed)" in placed([], workload(replicas=2_000_000_000)).message
+
+
+def test_a_misplaced_field_is_no_pod_without_requests(placed):
+    with pytest.raises(InvalidInput, match=r"spec.resources.request: unknown field, did you mean requests"):
+        placed([], workload(spec=PLAIN | {"resources": {"request": {"cpu": "9"}}}))
 
 
 @pytest.mark.parametrize(
@@ -136,7 +214,7 @@ def test_all_replicas_must_fit(placed):
         (None, 1, "violated"),
         ("Immediate", 1, "unknown"),
         ("WaitForFirstConsumer", 1, "holds"),
-        ("WaitForFirstConsumer", 2, "unknown"),
+        ("WaitForFirstConsumer", 2, "holds"),
     ],
 )
 def test_claim_templates(placed, mode, replicas, verdict):
@@ -152,7 +230,8 @@ def test_claim_templates(placed, mode, replicas, verdict):
 @pytest.mark.parametrize(
     ("name", "fits"),
     [
-        *[(name, True) for name in ("own-namespace", "priority", "claim-default-class", "stateful-fits")],
+        *[(name, True) for name in ("own-namespace", "priority", "claim-static", "claim-default-class", "stateful-fits")],
+        *[(name, False) for name in ("stateful-other-zone", "daemonset-port", "chart")],
         *[
             (name, False)
             for name in ("limit-range", "runtime", "stateful-no-class", "replicas-apart", "replicas-large", "rolling")

@@ -5,13 +5,17 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-from collections import Counter
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.schedule.new_pod import find_pod
-from kubeproof.conformance.schedule.objects import read_objects
+from kubeproof.conformance.schedule.applying import change_of
+from kubeproof.conformance.schedule.installation import install
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
+from kubeproof.impl.scheduler.framework import schedule
+from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from tests.conformance.schedule.test_dumps import LIMITS, PLAIN, SANDBOX, URGENT, new
 from tests.conformance.schedule.test_schedule import listed, node
 from tests.conformance.serve.real_components import API_SERVER, api_server, find
@@ -54,9 +58,11 @@ def test_pods_are_admitted_as_by_the_real_server(tmp_path):
         kubectl("create -f -", listed(*OBJECTS))
         (tmp_path / "cluster.json").write_text(kubectl(saving))
         real = [json.loads(kubectl("create --dry-run=server -o json -f -", each)) for each in pods]
-    ignored = Counter()
-    saved = [*read_objects(str(tmp_path / "cluster.json"), Limits(), ignored)]
+    decoder = Decoder()
+    saved = decoder.decoded(read_manifests([str(tmp_path / "cluster.json")], Limits()))
     for pod, expected in zip(pods, real, strict=True):
         (tmp_path / "pod.json").write_text(json.dumps(pod))
-        assert decisive(find_pod(str(tmp_path / "pod.json"), saved, Limits(), ignored).pod) == decisive(expected)
-    assert not ignored
+        change = change_of(saved, decoder.decoded(read_manifests([str(tmp_path / "pod.json")], Limits())))
+        [attempt] = install(change, partial(schedule, DEFAULT_PROFILE), Limits()).attempts.values()
+        assert decisive(attempt.decision.state.pod.object) == decisive(expected)
+    assert not decoder.ignored

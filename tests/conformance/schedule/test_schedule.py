@@ -11,9 +11,9 @@ import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.schedule.objects import read_values
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.schedule.table import table
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
 
 GIVEN = sorted((Path(__file__).parents[4] / "shared" / "testdata" / "kubernetes").glob("*/final-*.json.gz"))
@@ -50,7 +50,7 @@ def test_program(tmp_path):
     done = run("schedule", "--cluster", "-", tmp_path / "nodes", "--pod", "waits", "--json", stdin=json.dumps(listed(*PODS)))
     answer = json.loads(done.stdout)
     assert (answer["node"], answer["verdict"], done.returncode) == ("large", "holds", 0)
-    assert answer.keys() == COMMON | {"pod", "node", "best", "refused", "scores", "preemption", "ignored"}
+    assert answer.keys() == COMMON | {"pod", "node", "best", "refused", "scores", "preemption", "ignored", "pods"}
     assert answer["scores"].keys() == {"small", "large"}
     reason = {"by": "TaintToleration", "code": "UnschedulableAndUnresolvable", "reasons": ["node(s) had untolerated taint(s)"]}
     assert answer["refused"] == {"closed": reason}
@@ -95,9 +95,10 @@ def test_a_saved_pod_is_placed_anew(tmp_path):
 
 @pytest.mark.parametrize("kind", ["apps/v1 Deployment", "batch/v1 Job", "batch/v1 CronJob"])
 def test_objects_that_create_pods(tmp_path, kind):
-    template = {"metadata": {"labels": {"app": "new"}}, "spec": pod("new")["spec"] | {"restartPolicy": "Never"}}
-    spec = {"template": template, "selector": {"matchLabels": {"app": "new"}}}
+    template = {"metadata": {"labels": {"app": "new"}}, "spec": pod("new")["spec"]}
     api_version, name = kind.split()
+    template["spec"]["restartPolicy"] = "Always" if name == "Deployment" else "Never"
+    spec = {"template": template} | ({"selector": {"matchLabels": {"app": "new"}}} if name == "Deployment" else {})
     spec = {"schedule": "@daily", "jobTemplate": {"spec": spec}} if name == "CronJob" else spec
     (tmp_path / "new").write_text(
         yaml.safe_dump({"apiVersion": api_version, "kind": name, "metadata": {"name": "new"}, "spec": spec})
@@ -133,12 +134,12 @@ def test_forms_of_a_cluster(tmp_path, form):
     ("cluster", "wanted", "message"),
     [
         (TEXT, "wait", "--pod: expected a file or a pod of the cluster, got wait, did you mean default/waits"),
-        ("NAME  READY\nold 1/1", "waits", "FILE: expected objects as `kubectl get -o json` prints them, got 'NAME  READY old"),
-        ("", "waits", "FILE: expected objects as `kubectl get -o json` prints them, got an empty file"),
-        ('{"kind": {"a": 1}}', "waits", "FILE: kind: expected the kind of an object, got {'a': 1}"),
+        ("NAME  READY\nold 1/1", "waits", "FILE:1: expected Kubernetes objects, got 'NAME  READY old"),
+        ("", "waits", "FILE: expected Kubernetes objects, got an empty file"),
+        ('{"kind": {"a": 1}}', "waits", "FILE:1: kind: expected the kind of an object, got {'a': 1}"),
         (TEXT[:-2], "waits", f"FILE:{TEXT.count(chr(10))}: expected JSON: "),
         (json.dumps(listed(*PODS)), "waits", "--cluster: expected the nodes of a cluster, too"),
-        (json.dumps(listed(node("small", "2 cores"))), "waits", "FILE: Node small: status.allocatable"),
+        (json.dumps(listed(node("small", "2 cores"))), "waits", "FILE:1: Node small: status.allocatable"),
         (json.dumps(listed(*NODES, pod("waits", schedulerName="own"))), "waits", "waits: spec.schedulerName: expected default-"),
         (json.dumps(listed(*NODES, pod("waits", resourceClaims=[{"name": "gpu"}]))), "waits", "waits: claims of devices"),
         (
@@ -208,4 +209,4 @@ def test_pods_of_recorded_clusters():
 def test_values_that_the_decoder_accepts_may_be_too_deep(tmp_path):
     (tmp_path / "deep.json").write_text("[" * 300 + "]" * 300)
     with pytest.raises(InvalidInput, match="too deeply nested"):
-        list(read_values(str(tmp_path / "deep.json"), "objects", Limits()))
+        list(read_documents(str(tmp_path / "deep.json"), Limits()))

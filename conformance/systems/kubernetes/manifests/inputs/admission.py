@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
+from copy import deepcopy
 from random import Random
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.fields import keys_of
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import BY_RESOURCE, Manifest
@@ -44,11 +45,11 @@ def validate(objects: Iterable[Found]) -> None:
 
 
 def prepare_namespace(server: Alone, value: Object) -> None:
-    """Create the namespace of an object, and the account of a pod. Few inputs have them."""
+    """Create the namespace of an object, and the account of its pods. Few inputs have them."""
     if namespace := value["metadata"].get("namespace"):
         create(server, BY_RESOURCE["namespaces"], {"metadata": {"name": namespace}})
-    if value["kind"] == "Pod":
-        account = value["spec"].get("serviceAccountName") or "default"
+    if template := template_of(value):
+        account = template["spec"].get("serviceAccountName") or "default"
         create(server, BY_RESOURCE["serviceaccounts"], {"metadata": {"name": account, "namespace": namespace}})
 
 
@@ -62,12 +63,12 @@ def create(server: Alone, kind: Kind, value: Object, *, is_dry: bool = False) ->
 def store(server: Alone, found: Found) -> None:
     """Write an object to the store as it is. A request would reject its resourceVersion, and reset its status."""
     given = {name: each for name, each in found.value["metadata"].items() if each and name != "resourceVersion"}
-    metadata = {"uid": "-".join(found.ref), "creationTimestamp": NOW} | given
+    metadata = {"uid": "-".join(found.ref), "creationTimestamp": NOW, "generation": 1} | given
     key = Target(found.kind, metadata.get("namespace", ""), metadata["name"]).key
     try:
         with suppress(storage.NotFound):
             server.run(storage.delete(key))
-        server.run(storage.create(key, found.value | {"metadata": metadata}))
+        server.run(storage.create(key, found.kind.strategy.stored(deepcopy(found.value | {"metadata": metadata}))))
     except storage.InvalidKey:
         raise invalid(found, f"metadata: expected a valid name and namespace, got {key}", "metadata") from None
 
@@ -75,7 +76,7 @@ def store(server: Alone, found: Found) -> None:
 def rejection(found: Found, response: Response) -> InvalidInput:
     """The error for an object that the server has rejected, at the line of the first field that it names."""
     causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
-    if not causes:
+    if response.code != 422 or not causes:
         return invalid(found, f"the API server rejects it: {response.body['message']}")
     field, message = causes[0]["field"], causes[0]["message"]
     return invalid(found, f"{field}: {UNRENDERED if '{{' in message else message}", field)

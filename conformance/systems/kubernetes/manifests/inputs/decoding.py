@@ -101,10 +101,9 @@ class Decoder:
             metadata.pop("namespace", None)  # as the API server does; charts often have one
         metadata.pop("managedFields", None)
         kind.strategy.default(value)
-        stored = kind.strategy.stored(value)
         if kind.name == HORIZONTAL_POD_AUTOSCALER.name:  # Both versions are stored as the later one.
-            kind = HORIZONTAL_POD_AUTOSCALER
-        return Found(kind, stored | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
+            kind, value = HORIZONTAL_POD_AUTOSCALER, kind.strategy.stored(value)
+        return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
 
     def _check_fields(self, manifest: Manifest, type_: Type | None, is_saved: bool) -> None:
         """A cluster may be newer than the reference, so it may have saved other fields."""

@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import F
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.controllers.template_hash import template_hash
 
 HASH, REVISION = "pod-template-hash", "deployment.kubernetes.io/revision"
 
@@ -38,7 +39,9 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
             ordered = sorted(
                 by_set.values(), key=lambda some: min(each["metadata"].get("creationTimestamp", "") for each in some)
             )
-            for age, some in enumerate(reversed(ordered)):
+            current = template_hash(deployment.value["spec"]["template"], None)
+            is_changed = not deployment.is_saved and ordered[-1][0]["metadata"]["labels"][HASH] != current
+            for age, some in enumerate(reversed(ordered), is_changed):
                 yield Found(BY_RESOURCE["replicasets"], _replica_set(deployment.value, some, age), deployment.origin, True)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from difflib import get_close_matches
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import similar
@@ -24,9 +25,11 @@ class Unknown(NamedTuple):
     def __str__(self) -> str:
         name = str(self.keys[-1])
         around = [(self.keys[:depth], type_) for depth, type_ in enumerate(self.types)][::-1]
+        close = get_close_matches(name, self.types[-1].fields, cutoff=0.85)
         # Wrong indentation moves a field outwards or inwards, and seldom sideways.
-        meant = next((keys for keys, type_ in (*around, *_inside(around[0])) if name in type_.fields), None)
-        hint = similar(name, self.types[-1].fields) if meant is None else f", did you mean {path_of((*meant, name))}?"
+        places = around if close else [*around, *_inside(around[0])]
+        meant = next((keys for keys, type_ in places if name in type_.fields), None)
+        hint = similar(name, close or self.types[-1].fields) if meant is None else f", did you mean {path_of((*meant, name))}?"
         return f"{path_of(self.keys)}: unknown field{hint}"
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import BY_RESOURCE
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.replicas import autoscalers
 from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
 from kubeproof.impl.apiserver.strategy import Object
@@ -90,19 +90,15 @@ def _node(name: str, zone: str, labels: Mapping[str, str], size: Mapping[str, st
 
 
 def _demands(objects: Sequence[Found]) -> Iterator[_Demand]:
-    most = {
-        Ref(target.get("kind", ""), each.ref.namespace, target.get("name", "")): each.value["spec"].get("maxReplicas", 0)
-        for each in objects
-        if (target := each.value.get("spec", {}).get("scaleTargetRef"))
-    }
+    most = {ref: spec.get("maxReplicas", 0) for ref, spec in autoscalers(objects).items()}
     for each in objects:
         if template := template_of(each.value):
             spec = each.value["spec"]
             replicas = max(spec.get("replicas", spec.get("parallelism", 1)), most.get(each.ref, 0))
-            yield _Demand(pod_of(each, template), None if each.kind.name == "DaemonSet" else replicas)
+            yield _Demand(_pod_of(each, template), None if each.kind.name == "DaemonSet" else replicas)
 
 
-def pod_of(workload: Found, template: Object) -> PodInfo:
+def _pod_of(workload: Found, template: Object) -> PodInfo:
     """A pod of a workload, with the requests that the API server derives from its limits."""
     metadata = template.get("metadata", {}) | {"name": workload.ref.name, "namespace": workload.ref.namespace}
     spec = dict(template["spec"])

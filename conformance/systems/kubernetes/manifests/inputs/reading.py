@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import D
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.nodes import Nodes, completed, invented
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.replicas import replicas_of, scaled
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
 from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -58,8 +59,8 @@ def read_inputs(
     if [*paths, *deployed].count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
     decoder = Decoder((*DECISIVE, *resources), is_strict)
-    new = _version(decoder.decoded(read_manifests(paths, limits), namespace))
     old = _version(Decoder(decoder.resources, is_strict=False).decoded(read_manifests(deployed, limits), namespace))
+    new = _version(decoder.decoded(read_manifests(paths, limits), namespace), old)
     if not any(template_of(each.value) for each in new):
         raise InvalidInput(str(paths[0]), None, f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}")
     said = [*decoder.remarks.values()]
@@ -96,7 +97,7 @@ def read_inputs(
     )
 
 
-def _version(objects: Iterable[Found]) -> list[Found]:
+def _version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Found]:
     """The objects of one version, each once, as they are soon after they were applied."""
     found: dict[Ref, Found] = {}
     for each in objects:
@@ -104,24 +105,9 @@ def _version(objects: Iterable[Found]) -> list[Found]:
         if earlier.value != each.value and not (earlier.is_saved and each.is_saved):
             hint = ": to change a cluster, give its dump with --from" * (earlier.is_saved or each.is_saved)
             raise admission.invalid(each, f"expected this object once, but {earlier.origin} has another version of it{hint}")
-    for each in [*found.values()]:
-        if each.kind.name == "Node":
-            found[each.ref] = completed(each)
-        elif target := each.value.get("spec", {}).get("scaleTargetRef"):
-            ref = Ref(target.get("kind", ""), each.ref.namespace, target.get("name", ""))
-            if ref in found and not found[ref].is_saved:
-                found[ref] = _within_limits(found[ref], each.value["spec"])
-    running = [each for each in found.values() if not dumps.is_finished(each)]
+    running = [completed(each) if each.kind.name == "Node" else each for each in found.values() if not dumps.is_finished(each)]
+    running = [*scaled(running, replicas_of(before))]
     return [*running, *dumps.missing_replica_sets(running)]
-
-
-def _within_limits(workload: Found, autoscaler: Json) -> Found:
-    """An autoscaler first brings its workload within its limits, unless that has no replicas. Charts rely on this."""
-    spec = workload.value.get("spec", {})
-    if spec.get("replicas", 0) <= 0:
-        return workload
-    replicas = max(min(spec["replicas"], autoscaler.get("maxReplicas", 0)), autoscaler.get("minReplicas", 1))
-    return workload._replace(value=workload.value | {"spec": spec | {"replicas": replicas}})
 
 
 def _is_placed(found: Found) -> bool:
