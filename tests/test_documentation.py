@@ -118,6 +118,8 @@ def test_session(session: list[Example], tmp_path: Path) -> None:
     for program in ("kubectl", "etcdctl"):
         if any(example.command.startswith(f"{program} ") for example in session) and shutil.which(program) is None:
             pytest.skip(f"no {program} is installed")
+    if session[0].page.endswith("your-own-chart.md") and shutil.which("helm") is None:
+        pytest.skip("no helm is installed")
     variables = environment(tmp_path) | {"HOME": str(tmp_path)}
     if session[0].page.startswith("docs/tutorial/"):
         shutil.copytree(ROOT / "docs" / "tutorial", tmp_path, dirs_exist_ok=True)
