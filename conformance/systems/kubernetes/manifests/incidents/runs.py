@@ -128,7 +128,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     last = recorded[-1][0]
     try:
         problem = _problem(options, objects[OBJECT], objects[OLD_OBJECT])
-        found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject)
+        found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject, limits)
     except Diverged as diverged:
         line, key = steps[diverged.index] if steps else (last, "")
         raise Different(line, "args.key", key, "no such step in this state") from None
