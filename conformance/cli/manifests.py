@@ -121,7 +121,7 @@ def _invariants(when: str, texts: Sequence[str]) -> Iterator[Invariant]:
 
     for text in texts:
         name, _, expression = text.partition("=")
-        if not NAME.fullmatch(name.strip()):
+        if not (expression and NAME.fullmatch(name.strip())):
             raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
         yield from read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
 

@@ -175,7 +175,7 @@ class Examined(Outcome, frozen=True, kw_only=True):
     counterexample: str | None = None
     violations: list[dict[str, Any]] = []
     suggestions: list[dict[str, Any]] = []
-    accepted: list[dict[str, Any]] = []
+    accepted_violations: list[dict[str, Any]] = []
     notes: list[str] = []
     assumptions_made: list[str] = []
     not_modelled: list[str] = []

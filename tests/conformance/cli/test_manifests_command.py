@@ -92,7 +92,7 @@ def test_only_the_accepted_violations_pass():
     for accepted, is_passed in ("rollout_ends: known", False), ("rollout_ends: known\npods_placed on rollout: known", True):
         Path("web.yaml").write_text(annotated(accepted) + STUCK)
         [result] = kubeproof.manifests("web.yaml", events=["rollout"], **SMALL)
-        assert (result.holds, result.accepted[0]["reason"]) == (is_passed, "known")
+        assert (result.holds, result.accepted_violations[0]["reason"]) == (is_passed, "known")
     for accepted in "rollout_end: known", "rollout_ends on rolout: known":
         Path("web.yaml").write_text(annotated(accepted))
         with pytest.raises(kubeproof.InvalidInput, match=r"web\.yaml:5: Deployment web: kubeproof\.io/accept: "):
@@ -108,7 +108,7 @@ accept = [{ property = "pods_placed", object = "deploy/web", reason = "known" }]
 """)
     code, (drained, rolled) = invoke("verify")
     assert (code, drained["subject"], drained["properties"]["some"]) == (1, "both.yaml", "holds")
-    assert (rolled["subject"], rolled["property"], len(rolled["accepted"])) == ("cat stuck.yaml", "rollout_ends", 1)
+    assert (rolled["subject"], rolled["property"], len(rolled["accepted_violations"])) == ("cat stuck.yaml", "rollout_ends", 1)
 
 
 @pytest.mark.parametrize(

@@ -38,7 +38,7 @@ def unknown_fields(value: Any, *types: Type, keys: tuple[Key, ...] = ()) -> Iter
     if types[-1].is_open or not isinstance(value, dict | list):
         return
     for key, each in value.items() if isinstance(value, dict) else enumerate(value):
-        known = types[-1].fields.get(key)
+        known = types[-1].fields.get(str(key))
         if inner := known.type if known else types[-1].element:
             yield from unknown_fields(each, *types, inner, keys=(*keys, key))
         elif types[-1].is_struct and each is not None:
