@@ -1,0 +1,196 @@
+"""Each mechanism with a failure that is found and replays, and a twin without it."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
+from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import Examiner, explore
+from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import read_inputs
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Invariant, Json, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
+from kubeproof.conformance.workers.processes import processes
+from tests.conformance.systems.kubernetes.manifests import builders as b
+
+DATA = Path(__file__).parents[5].parent / "shared/testdata/manifests"
+
+
+def outcome(problem: Problem | Sequence[Json], event: str) -> Outcome:
+    """The outcome of an event, whose counterexamples all replay without reductions."""
+    problem = problem if isinstance(problem, Problem) else Problem(tuple(problem))
+    (found,) = explore(problem, [event]).outcomes
+    for each in found.counterexamples:
+        keys = [step.key for step in each.steps]
+        again = walk(problem, event, each.group, keys, each.violation.property, each.violation.subject)
+        assert again is not None
+        assert (again.violation, again.steps[-1:]) == (each.violation, each.steps[-1:])
+    return found
+
+
+def bad_rollout(fails: bool) -> list[Json]:
+    return [*b.nodes(2), b.workload("web", 2, strategy={"type": "Recreate"} if fails else b.rolling(1, 0)), b.service("web")]
+
+
+def undo(fails: bool) -> list[Json]:
+    return [*b.nodes(2), b.workload("db", 2, "StatefulSet" if fails else "Deployment")]
+
+
+def scale(fails: bool) -> list[Json]:
+    return [*b.nodes(3), b.workload("web", 2, pod=b.apart("web")), b.autoscaler("web", 2, 4 if fails else 3)]
+
+
+def stale_scheduler(fails: bool) -> list[Json]:
+    rule = b.spread("web", matchLabelKeys=["pod-template-hash"])
+    return [*b.nodes(2), b.workload("web", 2, pod=rule, strategy=b.rolling(2 if fails else 1, 0))]
+
+
+def rivals(fails: bool) -> list[Json]:
+    """Only the other workload takes the room that the surge needs."""
+    strategy = b.rolling(1, 0) if fails else b.rolling(0, 1)
+    return [*b.nodes(2, cpu=2), b.workload("web", 1, cpu=2, strategy=strategy), b.workload("db", 1, "StatefulSet", cpu=2)]
+
+
+def victims(fails: bool) -> list[Json]:
+    """Either pod of low priority may have started last. Also without a surge, the old pod takes room while it terminates."""
+    strategy = b.rolling(0, 1) if fails else {"type": "Recreate"}
+    urgent = b.workload("urgent", 1, cpu=1, pod={"priorityClassName": "high"}, strategy=strategy)
+    others = [b.workload(name, 1, "StatefulSet", cpu=1, updateStrategy={"type": "OnDelete"}) for name in ("a", "b")]
+    return [*b.nodes(1, cpu=3), b.priority_class("high", 9), urgent, *others, *[b.budget(name, minAvailable=1) for name in "ab"]]
+
+
+def immediate_volumes(fails: bool) -> list[Json]:
+    mode = "Immediate" if fails else "WaitForFirstConsumer"
+    class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "disks"}}
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks", "resources": {"requests": {"storage": "1Gi"}}}
+    db = b.workload(
+        "db", 2, "StatefulSet", pod=b.apart("db"), volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": spec}]
+    )
+    return [*b.nodes(2), class_ | {"provisioner": "disks.example.com", "volumeBindingMode": mode}, db]
+
+
+def job_in_budget(fails: bool) -> list[Json]:
+    """A Job has no scale, so a budget that needs it cannot be counted."""
+    template = b.workload("web", 1, pod={"restartPolicy": "Never"})["spec"]["template"]
+    limit = b.budget("web", maxUnavailable=1) if fails else b.budget("web", minAvailable=1)
+    return [*b.nodes(3), b.workload("web", 2), b.namespaced("Job", "migrate", template=template), limit]
+
+
+def dump(fails: bool) -> list[Json]:
+    web = b.workload("web", 2)
+    return [*b.nodes(3), web, b.service("web"), b.running(web, "web-a", "n0"), b.running(web, "web-b", "n0" if fails else "n1")]
+
+
+def load(fails: bool) -> list[Json]:
+    db, foreign = b.workload("db", 1, "StatefulSet", cpu=2), b.workload("foreign", 1, "Widget", cpu=2 if fails else 1)
+    return [*b.nodes(2, cpu=3 if fails else 4), db, b.running(db, "db-0", "n0"), b.running(foreign, "foreign-0", "n1")]
+
+
+def broken_pod(fails: bool) -> list[Json]:
+    web = b.workload("web", 2)
+    pods = [b.running(web, "web-a", "n0"), b.running(web, "web-b", "n1", is_ready=not fails)]
+    return [*b.nodes(3), web, b.budget("web", minAvailable=1), *pods]
+
+
+@pytest.mark.parametrize(
+    ("objects", "event", "name"),
+    [
+        (bad_rollout, "bad_rollout", "available"),
+        (undo, "bad_rollout,undo", "rollout_ends"),
+        (scale, "scale", "pods_placed"),
+        (rivals, "rollout", "rollout_ends"),
+        (victims, "rollout", "budget_kept"),
+        (immediate_volumes, "install", "pods_placed"),
+        (job_in_budget, "drain", "drain_ends"),
+        (dump, "node_loss", "available"),
+        (load, "drain", "pods_placed"),
+        (broken_pod, "drain", "drain_ends"),
+    ],
+)
+def test_a_failure_and_its_twin(objects: Callable[[bool], list[Json]], event: str, name: str) -> None:
+    assert [outcome(objects(fails), event).properties[name] for fails in (True, False)] == ["violated", "holds"]
+
+
+def test_each_possible_victim_is_tried() -> None:
+    found = outcome(victims(True), "rollout").counterexamples
+    assert {each.violation.subject.name for each in found if each.violation.property == "budget_kept"} == {"a", "b"}
+
+
+def test_a_stale_scheduler_breaks_a_spread_constraint() -> None:
+    verdicts = [outcome(stale_scheduler(True), event).properties["spread_kept"] for event in ("rollout", "failover")]
+    assert verdicts == ["holds", "violated"]
+
+
+def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -> None:
+    objects = [*b.nodes(3), b.workload("db", 2, "StatefulSet", pod=b.apart("db")), b.budget("db", maxUnavailable=1)]
+    verdicts = [outcome(objects, event).properties["budget_kept"] for event in ("drain+failover", "rollout+drain+failover")]
+    assert verdicts == ["holds", "violated"]
+
+
+def test_the_change_from_a_deployed_version() -> None:
+    old = (*b.nodes(2, cpu=2), b.workload("web", 1, cpu=1))
+    problems = [Problem((*b.nodes(2, cpu=2), b.workload("web", 1, cpu=cpu)), old) for cpu in (2, 3)]
+    assert [outcome(each, "rollout").properties["rollout_ends"] for each in problems] == ["holds", "violated"]
+
+
+def test_a_single_replica_is_a_note_unless_asked_for() -> None:
+    objects = (*b.nodes(2), b.workload("web", 1), b.service("web"))
+    found = outcome(objects, "drain")
+    assert ("available" in found.properties, [each.subject.name for each in found.notes]) == (False, ["web"])
+    assert outcome(Problem(objects, single_replicas=True), "drain").properties["available"] == "violated"
+
+
+def test_invariants_hold_always_or_at_rest() -> None:
+    invariants = (
+        Invariant("few", "always", lambda objects: len(objects("pods")) <= 2),
+        Invariant("few_at_rest", "eventually", lambda objects: len(objects("pods")) <= 2),
+        Invariant("ready", "always", lambda objects: objects("deployments")[0]["status"]["availableReplicas"] >= 2),
+    )
+    found = outcome(Problem((*b.nodes(2), b.workload("web", 2)), invariants=invariants), "rollout").properties
+    assert [found[each.name] for each in invariants] == ["violated", "holds", "holds"]
+
+
+def test_an_unfinished_search_is_unknown_except_for_what_walks_find() -> None:
+    problem = Problem((*b.nodes(6), b.workload("web", 16), b.service("web")))
+    (found,) = explore(problem, ["upgrade"], effort=12_000).outcomes
+    assert (found.properties["available"], found.properties["pods_placed"], len(found.reasons)) == ("violated", "unknown", 1)
+    (stopped,) = explore(problem, ["upgrade"], Limits(0)).outcomes
+    assert {*stopped.properties.values()} == {"unknown"}
+
+
+def test_an_event_that_cannot_happen_has_no_verdict() -> None:
+    found = outcome([*b.nodes(2, zones=1), b.workload("web", 1)], "zone_loss")
+    assert (found.properties, found.reasons) == ({}, ("the nodes are in fewer than two zones",))
+
+
+def test_a_step_that_is_not_possible_does_not_replay() -> None:
+    (found,) = outcome(dump(True), "node_loss").counterexamples
+    with pytest.raises(Diverged, match="step 1"):
+        walk(Problem(tuple(dump(True))), "drain", found.group, [found.steps[0].key], "available", found.violation.subject)
+
+
+def test_other_processes_find_the_same() -> None:
+    problem = Problem((*dump(True), b.workload("db", 2, "StatefulSet")))
+    results = [explore(problem, ["drain"], executor=processes(count)).outcomes[0] for count in (1, 2)]
+    assert (results[0].properties, results[0].counterexamples) == (results[1].properties, results[1].counterexamples)
+    assert len(pickle.loads(pickle.dumps(Examiner(problem, Limits(), ALL))).cluster.inventory.workloads) == 2
+
+
+@pytest.mark.parametrize("text", ["", "drian", "drain+", "undo", "drain,install"])
+def test_bad_events(text: str) -> None:
+    with pytest.raises(InvalidInput, match="expected"):
+        parse_event(text)
+
+
+@pytest.mark.skipif(not DATA.is_dir(), reason="needs cases that were confirmed on the real components")
+def test_cases_that_were_confirmed_on_the_real_components() -> None:
+    for line in (DATA / "EXPECTED.tsv").read_text().splitlines()[1:]:
+        file, event, verdict, name, *_ = line.split("\t")
+        assert outcome(read_inputs([str(DATA / file)], Limits()).objects, event).properties[name] == verdict, file

@@ -1,0 +1,54 @@
+"""On random small manifests, the search with all reductions, and with each one alone, finds what the unreduced search finds."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
+from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.sampling import sample
+
+NONE = Reductions(*[False] * len(ALL))
+EVENTS = ("install", "rollout", "rollout", "drain", "upgrade", "node_loss", "zone_loss", "bad_rollout,undo", "rollout+drain")
+
+
+def random_workload(random: Random, name: str, replicas: int) -> list[Json]:
+    rules = [{}, {}, b.apart(name), b.apart("a", b.ZONE), b.spread(name), b.spread(name, b.HOST), {"priorityClassName": "high"}]
+    rule = random.choice([*rules, {"nodeSelector": {b.ZONE: "z0"}}])
+    kind = random.choice(["Deployment", "Deployment", "Deployment", "StatefulSet", "DaemonSet"])
+    specs: dict[str, list[Json]] = {
+        "Deployment": [{"strategy": each} for each in (b.rolling(1, 0), b.rolling(0, 1), b.rolling(1, 1), {"type": "Recreate"})],
+        "StatefulSet": [{}, {"podManagementPolicy": "Parallel"}],
+        "DaemonSet": [{}, {"updateStrategy": b.rolling(1, 0)}],
+    }
+    budgets = [[], [b.budget(name, minAvailable=1)], [b.budget(name, maxUnavailable=1)]]
+    value = b.workload(name, replicas, kind, random.choice([0, 1, 2]), rule, **random.choice(specs[kind]))
+    return [value, b.service(name), *random.choice(budgets)]
+
+
+def random_problem(random: Random) -> Problem:
+    sizes = random.choice([[2], [3], [1, 1], [2, 1]])
+    nodes = b.nodes(random.choice([2, 3, 4][: 4 - len(sizes)]), 2, random.choice([2, 3, 16]))
+    workloads = [each for name, size in zip("ab", sizes, strict=False) for each in random_workload(random, name, size)]
+    return Problem((*nodes, b.priority_class("high", 9), *workloads))
+
+
+def findings(problem: Problem, event: str, reductions: Reductions) -> object:
+    """The verdicts and what fails, or None if the search is too large."""
+    (outcome,) = explore(problem, [event], reductions=reductions, effort=100_000).outcomes
+    failures = {(each.violation.property, each.violation.subject) for each in outcome.counterexamples}
+    return None if "unknown" in outcome.properties.values() else (outcome.properties, failures)
+
+
+@pytest.mark.parametrize("seed", sample(range(150), range(12)))
+def test_reductions_change_no_finding(seed: int) -> None:
+    random, expected = Random(seed), None
+    while expected is None:
+        problem, event = random_problem(random), random.choice(EVENTS)
+        expected = findings(problem, event, NONE)
+    assert findings(problem, event, ALL) == expected
+    assert findings(problem, event, NONE._replace(**{Reductions._fields[seed % len(ALL)]: True})) == expected
