@@ -30,14 +30,15 @@ EXAMPLE = Path(__file__).parents[2] / "traces" / "good-plain.ndjson"
 def init() -> int:
     """Prepare a repository of your own.
 
-    It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests: in the
-    table [tool.kubeproof] of pyproject.toml, or without that file in kubeproof.toml. Otherwise it adds the table, and a folder
-    `traces` with a first recording, unless there is one.
+    It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests, and with
+    kubebuilder's layout the operator and a first plan: in the table [tool.kubeproof] of pyproject.toml, or without that file in
+    kubeproof.toml. Otherwise it adds the table, and a folder `traces` with a first recording, unless there is one.
 
     \b
     Example:
       kubeproof init && kubeproof verify
     """
+    from kubeproof.conformance.operators.scaffold import PLAN, first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.inputs.rendering import rendering_commands
 
@@ -45,14 +46,20 @@ def init() -> int:
     if read_project(folder) is not None:
         is_own = (folder / OWN_FILE).is_file()
         raise click.ClickException(f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already")
+    name, text = FILE if (folder / FILE).exists() else OWN_FILE, ""
     if commands := rendering_commands(folder):
-        text = MANIFESTS.format(
-            entries="".join(f"  {{ command = {json.dumps(each, ensure_ascii=False)} }},\n" for each in commands)
-        )
-        name = FILE if (folder / FILE).exists() else OWN_FILE
-        _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
+        entries = "".join(f"  {{ command = {json.dumps(each, ensure_ascii=False)} }},\n" for each in commands)
+        text += MANIFESTS.format(entries=entries)
         for command in commands:
             click.echo(printable(f"{name}: `kubeproof verify` explores the output of `{command}`"))
+    if plan := first_plan(folder):
+        if not (folder / PLAN).exists():
+            _append(folder / PLAN, plan.text)
+            click.echo(f"{PLAN}: creates the samples, deletes them, and creates them again")
+        text += plan.configuration
+        click.echo(f"{name}: `kubeproof verify` tests the operator with {PLAN}; build bin/manager first")
+    if text:
+        _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
     click.echo(f"{FILE}: {TABLE} says what `kubeproof verify` checks")

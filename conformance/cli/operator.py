@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import os
 import re
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+from click.core import ParameterSource
 
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import progress
-from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
@@ -73,6 +76,7 @@ def operator(
 
     PLAN is a YAML file with the setup of the cluster and the steps of a user. COMMAND starts the operator, with your rights and a
     kubeconfig of a new cluster. Each test has one fault, and must converge to the state that the steps have without it.
+    Without COMMAND, the entry of `operators` in the repository's configuration counts.
 
     \b
     Examples:
@@ -88,19 +92,43 @@ def operator(
         if not command:
             return 0
     if not command:
-        raise click.UsageError("expected the operator's command after --, as in `kubeproof operator plan.yaml -- ./bin/manager`")
+        configured = _configured(plan)
+        context = click.get_current_context()
+        is_given = {name: context.get_parameter_source(name) is not ParameterSource.DEFAULT for name in ("faults", "patience")}
+        faults, patience = (
+            faults if is_given["faults"] else configured.faults,
+            patience if is_given["patience"] else configured.patience,
+        )
+        command, service_account = (*words_of(configured.command),), service_account or configured.service_account
     options = Options(faults, service_account, patience, only, replay, out, jobs, cluster, resume)
-    job = operator_job(plan, command, options)
+    job = _job(plan, command, options)
     return report.judge(job.kind, [plan], job.judge, job.lines)
 
 
-def operator_job(plan: str, command: Sequence[str], options: Options) -> Job:
-    """The campaign of a plan, with its progress on a terminal."""
+def configured_job(configured: Configured, out: Path | None, cluster: Cluster | None) -> Job:
+    """The job of `kubeproof verify` for an entry of `operators`."""
+    folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
+    options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
+    return _job(configured.plan, configured.command, options)
 
+
+def _configured(plan: str) -> Configured:
+    from kubeproof.conformance.scenarios.project import read_project
+
+    project = read_project(Path())
+    found = [each for each in project.operators if os.path.abspath(each.plan) == os.path.abspath(plan)] if project else []
+    if len(found) != 1:
+        raise click.UsageError(
+            "expected the operator's command after --, or one entry for this plan in the configuration's `operators`"
+        )
+    return found[0]
+
+
+def _job(plan: str, command: str | Sequence[str], options: Options) -> Job:
     def judge(file: str, limits: Limits) -> Result:
         from kubeproof.conformance.operators.result import check_operator
 
         with progress() as show:
-            return check_operator(file, command, options._replace(progress=show), limits)
+            return check_operator(file, words_of(command), options._replace(progress=show), limits)
 
     return Job("operator", plan, judge, operator_lines)

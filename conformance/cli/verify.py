@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.manifests import event_jobs
+from kubeproof.conformance.cli.operator import configured_job
 from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.replay import replayed
@@ -42,8 +43,8 @@ def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, clust
     """Check everything.
 
     In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
-    recordings, scenarios, models and nodes of your own (`kubeproof init` creates it). Elsewhere it is what ships with kubeproof:
-    recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for all of it.
+    operators, recordings, scenarios, models and nodes of your own (`kubeproof init` creates it). Elsewhere it is what ships with
+    kubeproof: recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for all.
 
     \b
     Examples:
@@ -73,11 +74,13 @@ def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, clust
         if not node.scenarios:
             click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
     found = [*subjects(project, folder)]
-    if not found and not project.manifests:
+    if not (found or project.manifests or project.operators):
         raise click.ClickException(f"{name_of(folder)} names nothing to check")
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
-    report = replace(report, required=(*project.require, *report.required), is_single=len(found) == 1 and not project.manifests)
-    explored = _manifests(project, folder, out, cluster, report)
+    is_single = len(found) + len(project.operators) == 1 and not project.manifests
+    report = replace(report, required=(*project.require, *report.required), is_single=is_single)
+    operators = (configured_job(each, out, cluster) for each in project.operators)
+    explored = chain(_manifests(project, folder, out, cluster, report), operators)
     if cluster is not None:
         return report.work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")

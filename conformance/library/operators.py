@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 from collections.abc import Sequence
 
 from kubeproof.conformance.library.outcomes import Tested, outcome
-from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.options import PATIENCE_S, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -35,10 +34,7 @@ def operator(
     """
     from kubeproof.conformance.operators.result import check_operator
 
-    try:
-        words = shlex.split(command) if isinstance(command, str) else [os.fspath(each) for each in command]
-    except ValueError as error:
-        raise InvalidInput("command", None, str(error)) from None
+    words = words_of(command)
     try:
         pattern = None if only is None else re.compile(only)
     except re.error as error:

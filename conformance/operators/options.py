@@ -2,14 +2,36 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Callable
+import shlex
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
+
+import msgspec
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
 
 PATIENCE_S = 5.0
+
+
+class Configured(msgspec.Struct, forbid_unknown_fields=True):
+    """An entry of `operators` in a repository's configuration."""
+
+    plan: str
+    command: str | list[str]
+    service_account: str | None = None
+    faults: int = 1
+    patience: float = PATIENCE_S
+
+
+def words_of(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
+    """The words of a command. A text is split as by a shell, but no shell runs it. Raises InvalidInput."""
+    try:
+        return shlex.split(command) if isinstance(command, str) else [os.fspath(each) for each in command]
+    except ValueError as error:
+        raise InvalidInput("command", None, f"{error}: {command}") from None
 
 
 class Options(NamedTuple):

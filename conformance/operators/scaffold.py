@@ -13,6 +13,13 @@ from kubeproof.impl.apiserver.strategy import Object
 
 RBAC = frozenset({"ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"})
 EXISTING_NAMESPACES = frozenset({"default", "kube-system", "kube-public", "kube-node-lease"})
+PLAN = "plan.yaml"
+CONFIGURATION = """\
+# To test changes of leader too, add --leader-elect; outside of a cluster the manager needs a LeaderElectionNamespace for it.
+operators = [
+  {{ plan = "{plan}", command = "bin/manager --metrics-bind-address=0 --health-probe-bind-address=0"{account} }},
+]
+"""
 END = """\
 # invariants:
 #   few_pods: objects("pods").size() <= 10
@@ -24,6 +31,12 @@ class FirstPlan(NamedTuple):
 
     text: str
     service_account: str | None
+
+    @property
+    def configuration(self) -> str:
+        """The lines by which `kubeproof verify` runs the plan."""
+        account = f", service_account = {json.dumps(self.service_account)}" if self.service_account else ""
+        return CONFIGURATION.format(plan=PLAN, account=account)
 
 
 def first_plan(folder: Path) -> FirstPlan | None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.operators.options import Configured
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
@@ -35,8 +36,8 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
 class Project(msgspec.Struct, forbid_unknown_fields=True):
     """The table. Recordings and scenarios are files or patterns such as traces/*.ndjson; scenarios may be names that ship.
 
-    Models and nodes are programs, which run as tests do. `require` names properties that must be checked. Each entry of
-    `manifests` is explored by itself, with all `invariants` and all that the user does `accept`.
+    Models, nodes and operators are programs, which run as tests do. `require` names properties that must be checked. Each entry
+    of `manifests` is explored by itself, with all `invariants` and all that the user does `accept`.
     """
 
     check: list[str] = []
@@ -48,6 +49,7 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     manifests: list[str | Settings] = []
     invariants: dict[str, Any] = {}
     accept: list[Accept] = []
+    operators: list[Configured] = []
 
 
 class Subject(NamedTuple):

@@ -266,3 +266,11 @@ def test_results_for_other_tools(scripted: Any) -> None:
     page = Path("p.html").read_text()
     assert ("<script>alert" in page, "&lt;script&gt;alert" in page, '<li class="fault">' in page) == (False, True, True)
     assert "\x1b" not in command("operator", "plan.yaml", "--", "manager")[1]
+
+
+def test_the_configuration_names_the_command(scripted: Any) -> None:
+    scripted(loses_b)
+    Path("kubeproof.toml").write_text("""operators = [{plan = "plan.yaml", command = "manager 'a b'", patience = 2}]""")
+    for arguments in (["verify"], ["operator", "./plan.yaml"]):
+        code, printed = command(*arguments, "--json")
+        assert (code, json.loads(printed)["groups"][0]["replay"].partition(" --patience ")[2]) == (1, "2 -- manager 'a b'")

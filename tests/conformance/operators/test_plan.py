@@ -6,11 +6,14 @@ import json
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import first_plan
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.project import read_project
 
 pytestmark = pytest.mark.fast
 
@@ -200,3 +203,13 @@ def test_the_first_plan_of_a_kubebuilder_project(tmp_path: Path) -> None:
         (verb, "example.com/v1") for verb in ("create", "delete", "create")
     ]
     assert first.service_account == "system/manager"
+
+
+def test_init_writes_the_plan_and_names_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    kubebuilder_project(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    assert CliRunner().invoke(init).exit_code == 0
+    project = read_project(tmp_path)
+    assert project
+    [configured] = project.operators
+    assert (len(read_plan(configured.plan).steps), configured.service_account) == (3, "system/manager")
