@@ -55,6 +55,12 @@ def test_the_change_from_the_deployed_version():
     assert invoke(f"manifests web.yaml --from large.yaml {options}")[1][0]["properties"]["rollout_ends"] == "holds"
 
 
+def test_a_change_that_the_api_server_rejects_names_its_line():
+    Path("other.yaml").write_text(WEB.replace("app: web", "app: other"))
+    with pytest.raises(kubeproof.InvalidInput, match=r"^other\.yaml:1: Deployment web: .*immutable"):
+        kubeproof.manifests("other.yaml", deployed="web.yaml")
+
+
 @pytest.mark.parametrize(
     ("when", "most", "verdict"), [("always", 3, "violated"), ("always", 4, "holds"), ("eventually", 2, "holds")]
 )

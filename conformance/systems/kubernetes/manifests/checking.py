@@ -63,9 +63,14 @@ def results_of(
         seed=settings.seed,
     )
     events = [*dict.fromkeys(settings.events or ["rollout"] * bool(settings.deployed))]
-    return check_manifests(
-        settings.subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
-    )
+    try:
+        return check_manifests(
+            settings.subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
+        )
+    except InvalidInput as error:  # The exploration knows objects by their names only.
+        where, _, problem_ = error.args
+        origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
+        raise origins[0].invalid(f"{where}: {problem_}") if len(origins) == 1 else error from None
 
 
 def _inputs(settings: Settings, limits: Limits, invariants: Sequence[Invariant], accepted: Iterable[Acceptance]) -> Inputs:

@@ -167,10 +167,13 @@ def _packed(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
         empty.subtract(need if replicas is None else {})
     free: list[Counter[str]] = []
     for need, replicas in sorted(needs, key=lambda each: (-each[0]["cpu"], -each[0]["memory"])):
+        place = 0  # A node that is too full for one replica is too full for the next.
         for _ in range(min(replicas or 0, NODES_MAX) if need <= empty else 0):
-            if (node := next((each for each in free if need <= each), None)) is None:
-                free.append(node := empty.copy())
-            node.subtract(need)
+            while place < len(free) and not need <= free[place]:
+                place += 1
+            if place == len(free):
+                free.append(empty.copy())
+            free[place].subtract(need)
     return len(free)
 
 

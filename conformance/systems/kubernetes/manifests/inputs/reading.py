@@ -71,6 +71,7 @@ def read_inputs(
     if not has_nodes:
         said += ["the input has no Nodes, so its pods are placed anew"] * any(map(_is_placed, (*new, *old)))
         new, old = _unplaced(new), _unplaced(old)
+    _require_predecessors(old, new)
     refs = {each.ref for each in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
     kept = [each for each in old if each.ref not in refs and (each.is_saved or each.kind.name == "Node")]
@@ -91,7 +92,7 @@ def read_inputs(
         tuple(admission.without_addresses(each.value) for each in objects),
         tuple(admission.without_addresses(each.value) for each in (*shared, *old)) if deployed else None,
         {each.ref: each.origin for each in (*old, *new) if each.origin},
-        (*said, *_shortened(added), *_lacking(objects), *_selecting_nothing(objects)),
+        (*said, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
         (*_omitted(decoder),),
         (*accepted, *[acceptance for each in objects for acceptance in annotated(each)]),
     )
@@ -108,6 +109,17 @@ def _version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Fou
     running = [completed(each) if each.kind.name == "Node" else each for each in found.values() if not dumps.is_finished(each)]
     running = [*scaled(running, replicas_of(before))]
     return [*running, *dumps.missing_replica_sets(running)]
+
+
+def _require_predecessors(old: Sequence[Found], new: Sequence[Found]) -> None:
+    """A workload whose pods run is rolled out, not installed. That needs its deployed version, which a dump may lack."""
+    deployed = {each.ref for each in old}
+    owners = {dumps.controller_of(each.value) for each in (*old, *dumps.missing_replica_sets([*old, *new]))}
+    for each in new:
+        if each.ref in owners and each.ref not in deployed:
+            raise admission.invalid(
+                each, f"the dump of --from has its pods, but not its deployed version: add {each.kind.plural}"
+            )
 
 
 def _is_placed(found: Found) -> bool:

@@ -286,6 +286,13 @@ def test_a_change_of_a_cluster_keeps_what_it_does_not_replace(read):
     inputs = read(WEB.replace("2", "3"), old=dump(("abc", 1, "Running")))
     assert sorted(each["kind"] for each in inputs.objects) == ["Deployment", "Node", "PodDisruptionBudget", "PriorityClass"]
     assert {"Pod", "ReplicaSet"} < {each["kind"] for each in inputs.old}
+    assert "the cluster has no services, since the dump has none" in inputs.assumptions
+
+
+def test_a_change_of_a_cluster_needs_the_deployed_workload(read):
+    old = [each for each in json.loads(dump(("abc", 1, "Running"))) if each["kind"] != "Deployment"]
+    with pytest.raises(InvalidInput, match=r"a\.yaml:1: Deployment web: the dump of --from has its pods, but not"):
+        read(WEB, old=json.dumps(old))
 
 
 def annotated(text, name="kubeproof.io/accept"):
