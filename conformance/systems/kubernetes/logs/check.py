@@ -37,9 +37,9 @@ def judge(sources: Sequence[Source], limits: Limits) -> Judged:
 def _take_all(judge: Judge, files: Sources, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
     versioned, timed = Ordered[Sighting | Listing]("at"), Ordered[Outcome]("ended")
-    for facts, size in files.facts(judge.context):
-        versioned.add([fact for fact in facts if not isinstance(fact, Outcome)], size)
-        timed.add([fact for fact in facts if type(fact) is Outcome], size)
+    for facts in files.facts(judge.context):
+        versioned.add([fact for fact in facts if not isinstance(fact, Outcome)])
+        timed.add([fact for fact in facts if type(fact) is Outcome])
     judge.begin(chain.from_iterable(timed))
     for block in versioned:
         limits.check()
@@ -48,7 +48,7 @@ def _take_all(judge: Judge, files: Sources, limits: Limits) -> None:
 
 def _follow(judge: Judge, files: Sources) -> None:
     """Check a single watch, which may still go on, up to the first violation."""
-    for facts, _ in files.facts(judge.context):
+    for facts in files.facts(judge.context):
         for fact in facts:
             if isinstance(fact, Sighting):
                 judge.follow(fact)

@@ -49,21 +49,28 @@ class Fields(Struct, rename="camel", gc=False, frozen=True):
 
 
 class Metadata(Fields, frozen=True):
-    name: str = ""
-    namespace: str = ""
-    uid: str = ""
-    resource_version: str = ""
+    """What changes from version to version."""
+
     generation: int = 0
     creation_timestamp: str | None = None
     deletion_timestamp: str | None = None
     deletion_grace_period_seconds: int | None = None
     finalizers: tuple[str, ...] | None = None
-    continue_: str = msgspec.field(default="", name="continue")
 
     @property
     def is_final(self) -> bool:
         """Whether the object is being deleted, and neither a finalizer nor a grace period keeps it."""
         return self.deletion_timestamp is not None and not self.finalizers and not self.deletion_grace_period_seconds
+
+
+class DocumentMetadata(Metadata, frozen=True):
+    """Also what identifies a version or a page of a list."""
+
+    name: str = ""
+    namespace: str = ""
+    uid: str = ""
+    resource_version: str = ""
+    continue_: str = msgspec.field(default="", name="continue")
 
 
 class Object(Fields, frozen=True):
@@ -77,7 +84,7 @@ class Document(Fields, frozen=True):
 
     kind: str = ""
     api_version: str = ""
-    metadata: Metadata = Metadata()
+    metadata: DocumentMetadata = DocumentMetadata()
     items: Raw = Raw(b"")
     details: Raw = Raw(b"")
 

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from io import BytesIO
 from operator import attrgetter
 from tempfile import TemporaryFile
-from typing import Any, BinaryIO, Generic, TypeVar
+from typing import IO, Any, Generic, TypeVar
 
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
 
-IN_MEMORY = 32 << 20
-"""The bytes of log whose facts are sorted in memory."""
+IN_MEMORY = 16 << 20
+"""The bytes of encoded facts that are sorted in memory."""
 BATCH = 200
 """Facts that are written and read at a time."""
+ARRAY = b"\xdc"
+"""Begins an array in MessagePack; its length follows in two bytes."""
 
 AnyFact = TypeVar("AnyFact", bound=Fact)
 Key = Callable[[Any], Any]
@@ -24,51 +27,51 @@ Key = Callable[[Any], Any]
 class Ordered(Generic[AnyFact]):
     """Takes facts in any order, and returns them in that of a field, once; equal ones in the order in which they were added.
 
-    They are returned in lists, since there are many of them.
+    They are returned in lists, since there are many of them. They wait in encoded form: a fact is a dozen Python objects, which
+    are much faster to free while the processor still has them in its cache.
     """
 
     def __init__(self, field: str, in_memory: int = IN_MEMORY) -> None:
         self._key = attrgetter(field)
         self._in_memory, self._size = in_memory, 0
-        self._facts: list[AnyFact] = []
+        self._keys: list[Any] = []
+        self._encoded: list[bytes] = []
         self._runs: list[_Run] = []
-        self._file: BinaryIO | None = None
+        self._file: IO[bytes] | None = None
 
-    def add(self, facts: Iterable[AnyFact], size: int) -> None:
-        """Add the facts from so many bytes of a log."""
-        self._facts += facts
-        self._size += size
-        if self._size >= self._in_memory and self._facts:
-            self._save()
+    def add(self, facts: Sequence[AnyFact]) -> None:
+        """Add some facts."""
+        encoded = list(map(_encode, facts))
+        self._keys += map(self._key, facts)
+        self._encoded += encoded
+        self._size += sum(map(len, encoded))
+        if self._size >= self._in_memory:
+            self._file = self._file or TemporaryFile(prefix="kubeproof-")  # noqa: SIM115 - it is removed with this object
+            self._save(self._file)
 
     def __iter__(self) -> Iterator[list[AnyFact]]:
-        if self._runs and self._facts:
-            self._save()
-        if self._file is None:
-            self._facts.sort(key=self._key)
-            yield self._facts
-            return
-        with self._file:
+        with self._file or BytesIO() as file:
+            if self._keys:
+                self._save(file)
             yield from _merged(self._runs, self._key)
 
-    def _save(self) -> None:
-        self._file = self._file or TemporaryFile(prefix="kubeproof-")  # noqa: SIM115 - it is removed with this object
-        self._facts.sort(key=self._key)
-        self._runs.append(_Run(len(self._runs), self._facts, self._key, self._file))
-        self._facts, self._size = [], 0
+    def _save(self, file: IO[bytes]) -> None:
+        order = sorted(range(len(self._keys)), key=self._keys.__getitem__)
+        encoded = [self._encoded[index] for index in order]
+        self._runs.append(_Run(len(self._runs), self._keys[order[0]], encoded, self._key, file))
+        self._keys, self._encoded, self._size = [], [], 0
 
 
 class _Run:
     """Sorted facts in a file. `facts` are those that are read and not merged yet, and `first` is the key of the first one."""
 
-    def __init__(self, number: int, facts: list[Any], key: Key, file: BinaryIO) -> None:
-        self.number, self._key, self._file = number, key, file
+    def __init__(self, number: int, first: Any, encoded: list[bytes], key: Key, file: IO[bytes]) -> None:
+        self.number, self.first, self._key, self._file = number, first, key, file
         self.facts: list[Any] = []
-        self.first = key(facts[0])
         self._places = []
-        for begin in range(0, len(facts), BATCH):
-            place = file.seek(0, 2)
-            self._places.append((place, file.write(_encode(facts[begin : begin + BATCH]))))
+        for begin in range(0, len(encoded), BATCH):
+            batch, place = encoded[begin : begin + BATCH], file.seek(0, 2)
+            self._places.append((place, file.write(b"".join([ARRAY, len(batch).to_bytes(2), *batch]))))
         self._places.reverse()
 
     @property

@@ -94,8 +94,8 @@ class Sources:
     def are_several(self) -> bool:
         return len(self._sources) > 1
 
-    def facts(self, context: Context) -> Iterator[tuple[list[Fact], int]]:
-        """The facts of all files, in blocks, each with its size in the file."""
+    def facts(self, context: Context) -> Iterator[list[Fact]]:
+        """The facts of all files, in blocks."""
         for number, source in enumerate(self._sources):
             reader: Reader = source.reader(context)
             lines = Lines(source.path, source.reader)
@@ -104,7 +104,7 @@ class Sources:
                     first, before = lines.number, lines.events
                     events = lines.decoded(block)
                     self.events += lines.events - before
-                    yield self._read(reader, number * LINES + first, events, context.streams), len(block)
+                    yield self._read(reader, number * LINES + first, events, context.streams)
             except Incomplete:
                 lines.cut.append(lines.number)
                 lines.number += 1

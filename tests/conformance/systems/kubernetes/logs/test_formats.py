@@ -109,10 +109,10 @@ def test_keys_of_etcd(key: str, object_: tuple[str, str]) -> None:
 
 
 def test_order_of_facts_that_exceed_the_memory() -> None:
-    ordered = Ordered[Listing]("at", in_memory=3 * BATCH)
+    ordered = Ordered[Listing]("at", in_memory=60 * BATCH)
     facts = [Listing(number * 7919 % 5000, number, "pods", None) for number in range(10 * BATCH)]
     for begin in range(0, len(facts), 500):
-        ordered.add(facts[begin : begin + 500], size=500)
+        ordered.add(facts[begin : begin + 500])
     assert [fact for block in ordered for fact in block] == sorted(facts, key=lambda fact: fact.at)
 
 
