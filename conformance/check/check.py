@@ -12,6 +12,7 @@ from typing import Any, cast
 
 from kubeproof.conformance.catalogue import formats
 from kubeproof.conformance.run.format import (
+    AnyFormat,
     CannotBeJudged,
     Checker,
     FolderFormat,
@@ -26,13 +27,15 @@ from kubeproof.conformance.run.format import (
 )
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.ndjson import line_ends, text_blocks, whole_lines
 from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 
 EVENTS_BETWEEN_LIMITS = 512
 _LONGEST_BEGINNING = 1 << 16
+_BEFORE_FALLBACK = 1 << 20
+"""A trace may begin after so many bytes of an ordinary log."""
 SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
@@ -41,23 +44,39 @@ Open = Callable[[], Opened | Judged]
 """Opens a recording, or judges it if that is done as a whole."""
 
 
-def check_file(path: str, format_: str | None, limits: Limits, *, all_violations: bool = False, model: object = None) -> Result:
+def check_file(
+    path: str,
+    format_: str | None,
+    limits: Limits,
+    *,
+    all_violations: bool = False,
+    model: object = None,
+    invariants: Sequence[object] = (),
+) -> Result:
     """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
 
     With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
+    `invariants` are checked besides the properties of the format.
     """
 
     def recognised() -> tuple[str, Open]:
         if Path(path).is_dir():
             folder = _recognise_folder(path, format_)
-            return folder.name, lambda: folder.judge(Path(path), limits)
-        row, first, blocks = _recognise(path, format_, read_blocks(path, limits))
+            return folder.name, partial(folder.judge, Path(path), limits, **_keywords(path, folder, invariants))
+        row, first, blocks = _recognise(path, format_, limits)
+        keywords = _keywords(path, row, invariants)
         if isinstance(row, WholeFormat):
             chosen = row if model is None else _with_model(path, row, model)
-            return row.name, lambda: chosen.judge(path, blocks, limits)
+            return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
         return row.name, lambda: _opened(row, path, first, blocks, limits)
 
     return _check(path, format_, recognised, limits, all_violations=all_violations)
+
+
+def _keywords(path: str, row: AnyFormat, invariants: Sequence[object]) -> dict[str, Any]:
+    if invariants and (isinstance(row, Format) or not row.takes_invariants):
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with --always and --eventually, got {row.name}")
+    return {"invariants": invariants} if invariants else {}
 
 
 def _with_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
@@ -71,12 +90,12 @@ def _opened(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limit
     return opened if isinstance(opened, Judged) else Opened(*opened, lambda line: (path, line), row.remark(first))
 
 
-def check_merged(paths: Sequence[str], format_: str | None, limits: Limits) -> Result:
+def check_merged(paths: Sequence[str], format_: str | None, limits: Limits, invariants: Sequence[object] = ()) -> Result:
     """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
 
     def recognised() -> tuple[str, Open]:
-        found = [(path, *_recognise(path, format_, read_blocks(path, limits))) for path in paths]
+        found = [(path, *_recognise(path, format_, limits)) for path in paths]
         row = found[0][1]
         for path, other, _, _ in found:
             if other.merge is None or other is not row:
@@ -85,8 +104,9 @@ def check_merged(paths: Sequence[str], format_: str | None, limits: Limits) -> R
                 raise InvalidInput(path, None, f"expected a recording of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
+        keywords = _keywords(paths[0], row, invariants)
         if isinstance(row, WholeFormat):
-            return row.name, partial(row.merge, recordings, limits)
+            return row.name, partial(row.merge, recordings, limits, **keywords)
         merged = row.merge(recordings)
         places.append(merged.place)
         return row.name, lambda: merged
@@ -194,6 +214,7 @@ def _result(subject: str, judged: Judged, seconds: float, details: Mapping[str, 
                     "message": shortened(each.reason),
                     "evidence": [item._asdict() for item in each.evidence],
                     **({"guard": dict(each.guard)} if each.guard else {}),
+                    **({"advice": each.advice} if each.advice else {}),
                 }
                 for each in judged.violations
             ],
@@ -240,11 +261,17 @@ def _recognise_folder(path: str, format_: str | None) -> FolderFormat:
     raise InvalidInput(path, None, f"expected {expected}, got a folder without")
 
 
-def _recognise(path: str, format_: str | None, blocks: Iterator[bytes]) -> tuple[Format | WholeFormat, bytes, Iterator[bytes]]:
+def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format | WholeFormat, bytes, Iterator[bytes]]:
     """Find the format that recognises a line. Returns it with that line and the unwrapped lines; those before it are empty."""
     rows = [row for row in formats() if isinstance(row, Format) and format_ in (None, row.name)]
     whole = [row for row in formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
-    first, passed = b"", 0
+    chunks = text_blocks(path, limits)
+    start = next(chunks, b"")
+    if found := next((each for each in whole if each.recognises_start(start)), None):
+        return found, b"", chain((start,), chunks)
+    blocks, first, passed = whole_lines(chain((start,), chunks), path, limits), b"", 0
+    fallback: WholeFormat | None = None
+    kept: list[bytes] = []
     for block in blocks:
         first = first or block.lstrip()[:_LONGEST_BEGINNING]
         for line in block.split(b"\n"):
@@ -255,7 +282,15 @@ def _recognise(path: str, format_: str | None, blocks: Iterator[bytes]) -> tuple
                 for row in rows:
                     if row.recognises(text):
                         return row, text, unwrap(chain((b"\n" * passed + block,), blocks))
-        passed += block.count(b"\n")
+        if fallback is None and (fallback := next((each for each in whole if each.accepts(block)), None)):
+            kept.append(b"\n" * passed)
+        if fallback is not None:
+            kept.append(block)
+            if sum(map(len, kept[1:])) >= _BEFORE_FALLBACK:
+                break
+        passed += line_ends(block)
+    if fallback is not None:
+        return fallback, b"", chain((b"".join(kept),), blocks)
     if not first:
         raise InvalidInput(path, 1, "expected a recording, got an empty file")
     raise _unknown(path, rows, whole, first)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from contextlib import redirect_stdout
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -32,6 +33,8 @@ def _formats() -> list[str]:
 @click.option("--merge", is_flag=True, help="Check the files of several servers as one recording.")
 @click.option("--all", "all_violations", is_flag=True, help="List all violations instead of the first of each property.")
 @click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model.")
+@click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable.")
+@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable.")
 @cluster_option
 @engine_options
 def check(
@@ -40,6 +43,8 @@ def check(
     merge: bool,
     all_violations: bool,
     model: str | None,
+    always: tuple[str, ...],
+    eventually: tuple[str, ...],
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -61,29 +66,37 @@ def check(
     lines = partial(check_lines, all_violations=all_violations)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
+    invariants = _invariants(always, eventually) if always or eventually else ()
+    options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants}
     if merge:
-        return report.judge("check", [" ".join(paths)], lambda _, limits: check_merged(paths, format_, limits), lines)
+        return report.judge("check", [" ".join(paths)], lambda _, limits: check_merged(paths, format_, limits, invariants), lines)
     if cluster is not None:
-        judge = partial(_check_alone, model=model, format_=format_, all_violations=all_violations)
+        judge = partial(_check_alone, model=model, **options)
         return report.judge("check", paths, judge, lines, cluster)
     with chosen_model(model) as chosen:
-        judge = partial(_check, chosen=chosen, format_=format_, all_violations=all_violations)
+        judge = partial(_check, chosen=chosen, **options)
         return report.judge("check", paths, judge, lines)
 
 
-def _check(path: str, limits: Limits, *, chosen: Chosen, format_: str | None, all_violations: bool) -> Result:
+def _invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:
+    from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
+
+    return (*invariants_in_options("always", always), *invariants_in_options("eventually", eventually))
+
+
+def _check(path: str, limits: Limits, *, chosen: Chosen, **options: Any) -> Result:
     from kubeproof.conformance.check import check_file
 
     try:
         with redirect_stdout(sys.stderr):  # a model may print
-            return check_file(path, format_, limits, all_violations=all_violations, model=chosen.model)
+            return check_file(path, limits=limits, model=chosen.model, **options)
     except Exception as error:
         raise chosen.explained(error) from error
 
 
-def _check_alone(path: str, limits: Limits, *, model: str | None, format_: str | None, all_violations: bool) -> Result:
+def _check_alone(path: str, limits: Limits, *, model: str | None, **options: Any) -> Result:
     """Check a file in a process that has not imported the model yet."""
     from kubeproof.conformance.cli.history_model import chosen_model
 
     with chosen_model(model) as chosen:
-        return _check(path, limits, chosen=chosen, format_=format_, all_violations=all_violations)
+        return _check(path, limits, chosen=chosen, **options)

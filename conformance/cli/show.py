@@ -18,20 +18,22 @@ from kubeproof.conformance.run.files import replacing
 def report(paths: tuple[str, ...], out: str) -> int:
     """Check recordings, and show them as an HTML page.
 
-    Runs have a space-time diagram. The page needs no network, and works from a file. Every other command that returns verdicts
-    writes such a page with --report FILE.
+    Runs have a space-time diagram, and logs of a control plane a time axis with their leaders. The page needs no network, and
+    works from a file. Every other command that returns verdicts writes such a page with --report FILE.
 
     \b
-    Example:
+    Examples:
+      kubeproof report logs-of-the-failover/
       kubeproof report traces/*.ndjson --out traces.html
     """
     from kubeproof.conformance.check import check_file
     from kubeproof.conformance.report import require_extra, write_report
+    from kubeproof.conformance.report.time_axis import incident_lines
 
     require_extra()
     with replacing(out) as file:
         code = Report(as_json=False, files=((write_report, file),)).judge(
-            "check", paths, lambda path, limits: check_file(path, None, limits)
+            "check", paths, lambda path, limits: check_file(path, None, limits), incident_lines
         )
     click.echo(f"{out}: open it in a browser")
     return code

@@ -13,6 +13,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.report.history import History, read_history
 from kubeproof.conformance.report.results import title_of
+from kubeproof.conformance.report.time_axis import time_axis_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
@@ -57,7 +58,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     proofs = [result for result in results if result.kind in ("proof", "mutant")]
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
-    functions = {each.__name__: each for each in (levels, bars, leaderships, figure, counts, counted, unchecked, shown, text)}
+    functions = {each.__name__: each for each in (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text)}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 
@@ -155,16 +156,9 @@ class Bar(NamedTuple):
     is_wrong: bool
 
 
-def leaderships(result: Result) -> tuple[list[str], list[Bar], int]:
-    """The Leases of elected leaders, and the times of each holder."""
-    changes = cast(Sequence[Mapping[str, Any]], result.details.get("leaders") or ())
-    tenures = []
-    for number, each in enumerate(changes):
-        end = next((later["from"] for later in changes[number + 1 :] if later["lease"] == each["lease"]), None)
-        if each["holder"]:
-            text = f"{each['from'][11:19]} {each['holder']}"
-            tenures.append({"process": each["lease"], "operation": text, "call": each["from"], "end": end, "line": None})
-    return bars(tenures)
+def time_axis(result: Result) -> str:
+    """The data of a time axis as JSON; "" without one."""
+    return "" if (data := time_axis_of(result)) is None else _as_json(data)
 
 
 def bars(core: Sequence[Mapping[str, Any]], violation: object = None) -> tuple[list[str], list[Bar], int]:

@@ -39,11 +39,13 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         elif event is not None:  # the message describes this event, but names no line
             lines.append(f"          {_place(item, result)}event {event}")
     violations = cast(Sequence[Any], result.details.get("violations") or ())
+    lines += [f"          {each['advice']}" for each in violations[:1] if "advice" in each]
     first_of_each = {each["property"]: each for each in reversed(violations)}
     for other in violations[1:] if all_violations else [each for each in first_of_each.values() if each != violations[0]][::-1]:
         lines.append(f"          {other['property']}: {printable(other['message'])}")
         lines += _rejected_by(other)
         lines += [f"          {_place(item, result)}{printable(str(item['what']))}" for item in other["evidence"]]
+        lines += [f"          {other['advice']}"] if "advice" in other and f"          {other['advice']}" not in lines else []
     run = result.details.get("run")
     if command := result.details.get("replay") or (run and f"kubeproof replay {shlex.quote(str(run))}"):
         lines += [f"          replay: {printable(str(command))}"] if result.verdict is Verdict.VIOLATED else []
@@ -87,6 +89,8 @@ def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     lines = lines_for_people(result, all_violations=all_violations)
     if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
         lines.append(f"          not judged: {printable(', '.join(not_judged))}")
+    for rule, names in cast(Mapping[str, Sequence[str]], result.details.get("audit_rules", {})).items():
+        lines.append(f"          audit rule for {', '.join(names)}: {rule}")
     return lines
 
 

@@ -94,12 +94,14 @@ class Violation(NamedTuple):
     """A violated property of a recording that is judged as a whole. `reason` is one sentence.
 
     `guard` has the guard that rejects it: the names of the specification (`spec`), the `action` and the `guard`.
+    `advice` says whether the system allows it, and what to do.
     """
 
     property: str
     reason: str
     evidence: Sequence[Evidence] = ()
     guard: Mapping[str, str] = {}
+    advice: str = ""
 
 
 class Judged(NamedTuple):
@@ -122,7 +124,9 @@ class WholeFormat(NamedTuple):
     """The row of a format whose files are judged as a whole. `recognises` gets a line as it is in the file.
 
     `with_model` returns the row that judges by another model of the recorded object, if that can be chosen. `merge` judges
-    several files as one.
+    several files as one. A row that `recognises_start`, the first bytes of a file, gets blocks that may end inside of a line.
+    One that `accepts` a block gets the file if no other format follows soon. If it `takes_invariants`, its functions
+    have a further argument `invariants`, with those of the user.
     """
 
     name: str
@@ -131,6 +135,9 @@ class WholeFormat(NamedTuple):
     begins: str
     with_model: Callable[[Any], WholeFormat] | None = None
     merge: Callable[[Sequence[Recording], Limits], Judged] | None = None
+    recognises_start: Callable[[bytes], bool] = lambda _: False
+    accepts: Callable[[bytes], bool] = lambda _: False
+    takes_invariants: bool = False
 
 
 class FolderFormat(NamedTuple):
@@ -140,6 +147,7 @@ class FolderFormat(NamedTuple):
     recognises: Callable[[Path], bool]
     judge: Callable[[Path, Limits], Judged]
     contains: str
+    takes_invariants: bool = False
 
 
 AnyFormat = Format | WholeFormat | FolderFormat

@@ -58,7 +58,7 @@ def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
     damaged, and LimitReached, even while it waits for data from a pipe.
     """
     limits = limits or Limits()
-    yield from _whole_lines(text_blocks(path, limits), path, limits)
+    yield from whole_lines(text_blocks(path, limits), path, limits)
 
 
 def read_text(path: str, limits: Limits | None = None) -> bytes:
@@ -167,7 +167,8 @@ def line_ends(text: bytes) -> int:
     return len(text) - len(text.replace(b"\n", b""))
 
 
-def _whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[bytes]:
+def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[bytes]:
+    """The same text in blocks that end with a line."""
     line = 1
     rest = bytearray()
     for block in blocks:

@@ -41,6 +41,18 @@ class Invariant:
     kinds: tuple[Kind, ...] = ()
     """The kinds that it reads, in the order of the expression. `resolved` finds them."""
 
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The arguments of objects()."""
+        return _compiled(self.expression)[1]
+
+    @property
+    def is_about_each(self) -> bool:
+        """Whether it has the form objects(KIND).all(...), and reads no objects otherwise."""
+        tree = _tree(self.expression)[0]
+        reads = [node for node in tree.walk() if node.kind == "variable" and node.name.startswith(FUNCTION + "(")]
+        return tree.kind == "loop" and reads == tree.parts[:1] and tree.parts[1].value is True
+
     def resolved(self, kinds: Iterable[Kind]) -> Invariant:
         """Find the kinds that the expression names among these, and check its fields. Raises InvalidInput."""
         known = [*kinds]
@@ -91,6 +103,15 @@ def read_invariants(
             raise invariant.invalid("expected another name: a built-in property has this one")
         found.append(_with_expression(invariant, given, line_of))
     return tuple(found)
+
+
+def invariants_in_options(when: str, texts: Iterable[str]) -> Iterator[Invariant]:
+    """Read the values of --always or --eventually. Raises InvalidInput."""
+    for text in texts:
+        name, _, expression = text.partition("=")
+        if not NAME.fullmatch(name.strip()):
+            raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
+        yield from read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
 
 
 def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invariant:

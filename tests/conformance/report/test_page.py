@@ -198,3 +198,22 @@ def test_the_texts_of_an_incident_stay_text(browser: object, tmp_path: Path) -> 
     assert page.inner_text(".pod").startswith(HOSTILE)
     assert page.evaluate("window.hostile") is None
     assert not errors
+
+
+@pytest.mark.parametrize(("scheme", "width"), SCHEMES[::2])
+def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
+    (logs := tmp_path / "logs").mkdir()
+    line = "I0101 00:00:{}.000000 1 leaderelection.go:1] {} lease kube-system/kcm: " + HOSTILE + "\n"
+    (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
+    (logs / "b.log").write_text(line.format(30, "successfully acquired"))
+    done = CliRunner().invoke(cli, ["report", str(logs), "--out", str(tmp_path / "page.html")])
+    assert "00:00:40 <b>a gives up Lease kcm only 10.0 s after b has acquired it" in done.output
+    page, errors = opened(browser, tmp_path / "page.html", scheme, width)
+    leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
+    assert leader / former == pytest.approx(3, rel=0.05)
+    page.click(".band.is-former")
+    assert "a.log:2" in page.inner_text(".opened")
+    assert HOSTILE in page.inner_text(".opened pre")
+    page.click("text=Zoom in")
+    assert page.locator(".band.is-former").bounding_box()["width"] > former
+    assert (errors, page.evaluate("window.hostile")) == ([], None)

@@ -125,7 +125,7 @@ class AuditReader:
     is_skipped = IRRELEVANT.match
 
     def __init__(self, context: Context) -> None:
-        self._clocks, self._processes = context.clocks, context.processes
+        self._clocks, self._processes, self._renewals = context.clocks, context.processes, context.renewals
         self._clocks_seen = 0
         self._begin_clock()
 
@@ -181,11 +181,21 @@ class AuditReader:
         if verb == "deletecollection":
             return _collection(event, request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
-        if is_election and request.at and verb != "delete":
-            spec = decode_lease(content).spec
-            if spec.lease_transitions is not None and spec.holder_identity and (verb != "patch" or _is_elector(event)):
-                self._note_lease(event, reference, request, spec.holder_identity, response.metadata.name)
+        if is_election and verb != "delete":
+            self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
         return found
+
+    def _note_renewal(self, event: AuditEvent, reference: _Reference, request: Request, content: bytes, name: str) -> None:
+        if request.at:
+            spec = decode_lease(content).spec
+            if spec.lease_transitions is not None and spec.holder_identity and (request.verb != "patch" or _is_elector(event)):
+                self._note_lease(event, reference, request, spec.holder_identity, name)
+        if _is_elector(event) and name:
+            lease = f"{reference.namespace}/{name}"
+            self._renewals.add((Outcome(request.ended, request, facts.ACCEPTED, "leases", lease),))
+            if not request.at:
+                self._processes.without_bodies.add(lease)
+                self._note_lease(event, reference, request, self._processes.identity(request.actor))
 
     def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
         lease = f"{reference.namespace}/{name or reference.name}"
@@ -224,6 +234,7 @@ class AuditReader:
 
 
 def _is_elector(event: AuditEvent) -> bool:
+    """client-go's and controller-runtime's electors say so in their user agent."""
     return "leader-election" in event.user_agent
 
 

@@ -39,6 +39,10 @@ class Coverage:
             self.names[stream.number] = stream.name
             self._spans.setdefault((stream.resource, stream.namespace), []).extend(spans)
 
+    def has_all(self, resource: str) -> bool:
+        """Whether a stream has all objects of a resource at some time."""
+        return (resource, "") in self._spans
+
     def covers(self, resource: str, name: str, begin: int, end: int) -> bool:
         """Whether the streams have all changes of an object after `begin`, up to `end`. Without a name, those of all objects."""
         if not self.names or begin >= end:

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 from pathlib import Path
+from typing import Any
 
 from kubeproof.conformance.run.format import FolderFormat, Judged, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.ndjson import read_blocks, text_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NAME = "kubernetes"
 PRINTED = (b'    "apiVersion": "', b'    "type": "ADDED"')
 """The second line of an object or of a first event that is printed on many lines."""
-CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events or clients' requests"
+CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events, clients' requests or ordinary logs"
 
 
 def _recognises(line: bytes) -> bool:
@@ -23,34 +25,67 @@ def _recognises(line: bytes) -> bool:
     return line.startswith(PRINTED) or any(reader_of(text) for text, _ in views(line))
 
 
-def _judge(recordings: Iterable[Recording], limits: Limits) -> Judged:
-    from kubeproof.conformance.systems.kubernetes.logs.check import judge
-    from kubeproof.conformance.systems.kubernetes.logs.sources import source
+def _is_export(start: bytes) -> bool:
+    if b"auditID" not in start and b"protoPayload" not in start:  # other formats need not wait for the import
+        return False
+    from kubeproof.conformance.systems.kubernetes.logs.exports import is_export
 
-    return judge([found for path, blocks in recordings if (found := source(path, blocks))], limits)
-
-
-def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
-    return _judge([Recording(path, blocks)], limits)
+    return is_export(start)
 
 
-def _judge_folder(folder: Path, limits: Limits) -> Judged:
-    return _judge([Recording(str(path), read_blocks(str(path), limits)) for path in _files(folder)], limits)
+def _is_ordinary(block: bytes) -> bool:
+    from kubeproof.conformance.systems.kubernetes.logs.components.entries import has_entries
+
+    return has_entries(block)
+
+
+def _judge(recordings: Iterable[Recording], limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
+    from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+
+    return judge_recordings(recordings, limits, invariants)
+
+
+def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
+    return _judge([Recording(path, blocks)], limits, invariants)
+
+
+def _judge_folder(folder: Path, limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
+    return _judge((each for path in _files(folder) if (each := _opened(path, folder, limits))), limits, invariants)
+
+
+def _opened(path: Path, folder: Path, limits: Limits) -> Recording | None:
+    """Subfolders, as those of must-gather, also have archives and databases, which are skipped."""
+    chunks = text_blocks(str(path), limits)
+    try:
+        start = next(chunks, b"")
+    except InvalidInput:
+        if path.parent == folder or "audit" in path.name:
+            raise
+        return None
+    return (
+        None
+        if path.parent != folder and b"\0" in start and b"auditID" not in start
+        else Recording(str(path), chain((start,), chunks))
+    )
 
 
 def _recognises_folder(folder: Path) -> bool:
-    return any(_recognises(line) for path in _files(folder) for line in _first_lines(path))
+    for path in _files(folder):
+        try:
+            if _is_export(next(text_blocks(str(path), Limits()), b"")):
+                return True
+            for number, block in enumerate(read_blocks(str(path))):
+                if _is_ordinary(block) or (number == 0 and any(map(_recognises, block.split(b"\n")[:10]))):
+                    return True
+        except InvalidInput:
+            continue
+    return False
 
 
 def _files(folder: Path) -> list[Path]:
-    return sorted([path for path in folder.iterdir() if path.is_file()])
-
-
-def _first_lines(path: Path) -> list[bytes]:
-    try:
-        return next(read_blocks(str(path)), b"").split(b"\n")[:10]
-    except InvalidInput:
-        return []
+    """Those of subfolders, too, unless these are hidden."""
+    files = [path for path in folder.rglob("*") if path.is_file()]
+    return sorted([path for path in files if not any(each.startswith(".") for each in path.relative_to(folder).parent.parts)])
 
 
 def _is_run(line: bytes) -> bool:
@@ -60,7 +95,18 @@ def _is_run(line: bytes) -> bool:
 
 
 FORMATS = (
-    WholeFormat("run", _is_run, _judge_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_judge),
-    WholeFormat(NAME, _recognises, _judge_file, CONTAINS, merge=_judge),
-    FolderFormat(NAME, _recognises_folder, _judge_folder, CONTAINS),
+    WholeFormat(
+        "run", _is_run, _judge_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_judge, takes_invariants=True
+    ),
+    WholeFormat(
+        NAME,
+        _recognises,
+        _judge_file,
+        CONTAINS,
+        merge=_judge,
+        recognises_start=_is_export,
+        accepts=_is_ordinary,
+        takes_invariants=True,
+    ),
+    FolderFormat(NAME, _recognises_folder, _judge_folder, CONTAINS, takes_invariants=True),
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
+from itertools import chain
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
@@ -23,11 +24,12 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import (
 from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.lines import ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.objects import DECODERS, decode_object
+from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Shared
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
 
 Methods = list[Callable[..., None]]
@@ -36,11 +38,11 @@ Methods = list[Callable[..., None]]
 class Judge:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
-    def __init__(self) -> None:
-        self.context = Context(Clocks(), Streams(self._check_event), Processes())
+    def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]] = ()) -> None:
+        self.context = Context(Clocks(), Streams(self._check_event), Processes(), Ordered("ended"))
         self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
-        self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [])
-        self._rules = [rule(self.shared) for rule in RULES]
+        self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
+        self._rules = [rule(self.shared) for rule in (*RULES, *more_rules)]
         self._methods = cache(self._find_methods)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
         self._clocks, self._agenda = self.context.clocks, self.shared.agenda
@@ -65,6 +67,8 @@ class Judge:
         for stream in self.context.streams.opened:
             self.history.coverage.add(stream)
         self._rules = [rule for rule in self._rules if rule.applies]
+        for method in self._methods("renewed"):
+            method(chain.from_iterable(self.context.renewals))
         self._outcomes = iter(outcomes)
         self._outcome = next(self._outcomes, None)
 

@@ -37,6 +37,11 @@ class Actor(NamedTuple):
     def __str__(self) -> str:
         return f"{self.user} at {self.address}" if self.address else self.user
 
+    @property
+    def process(self) -> str:
+        """The name of its process, whose controllers may be several users."""
+        return str(self._replace(user=self.product) if self.product in COMPONENTS and self.user.startswith("system:") else self)
+
 
 class Role(NamedTuple):
     """The part of an actor in the election for a Lease.
@@ -58,6 +63,8 @@ class Processes:
         self.actors = [Actor("a client")]
         self.holders: dict[str, dict[str, set[int]]] = defaultdict(dict)
         """By Lease and identity, the actors that have written that identity into it."""
+        self.without_bodies: set[str] = set()
+        """The Leases that electors update while the audit policy omits their bodies."""
         self._numbers: dict[Actor, int] = {}
         self._requesters: dict[str, int] = {}
         self._seen: dict[str, dict[int, tuple[float, float]]] = defaultdict(dict)
@@ -88,6 +95,10 @@ class Processes:
             self.holders[lease].setdefault(holder, set()).add(actor)
         if holder or is_elector:
             self._electors.add((lease, actor))
+
+    def identity(self, actor: int) -> str:
+        """What stands for the holderIdentity of an actor where the logs do not have that."""
+        return repr(self.actors[actor]._replace(token="", server=0))
 
     def role(self, actor: int, lease: str) -> Role | None:
         """The part of an actor in one election, if it has one."""

@@ -132,7 +132,7 @@ PROPERTIES = (
     Property(
         "one_active_leader",
         "A candidate for a Lease writes nothing while another process holds it, or after its release.",
-        "audit logs with the bodies of a Lease, two candidates for it, and other writes of one of them",
+        "audit logs with updates of a Lease, two candidates for it, and other writes of one of them",
         ("control_plane", "write", "fencing_token"),
     ),
     Property(

@@ -11,8 +11,9 @@ from msgspec import Raw
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Outcome, Request, Scope, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import Document, decode_document, version_of
+from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
 
@@ -28,6 +29,8 @@ class Context(NamedTuple):
     clocks: Clocks
     streams: Streams
     processes: Processes
+    renewals: Ordered[Outcome]
+    """The accepted updates of Leases by electors."""
 
 
 def document_in(field: str, content: bytes, place: int) -> Document:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import chain
 from typing import Any, NamedTuple, Protocol
 
@@ -10,10 +11,15 @@ import msgspec
 from msgspec import Raw
 
 from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.log_lines import views
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import Unwrap, views
+from kubeproof.conformance.run.ndjson import line_ends, whole_lines
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
+from kubeproof.conformance.systems.kubernetes.logs.exports import Export, is_export
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.lines import CUT, ERRORS, Lines
 from kubeproof.conformance.systems.kubernetes.logs.reading import Context
@@ -23,6 +29,8 @@ from kubeproof.conformance.systems.kubernetes.logs.watches import ListReader, St
 
 LINES = 1 << 32
 """More than a file has."""
+RECOGNISED_LINES = 1000
+"""After so many lines of other text, a file is taken for an ordinary log."""
 
 
 class Reader(Protocol):
@@ -45,11 +53,12 @@ KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
 
 
 class Source(NamedTuple):
-    """A file whose lines a reader understands."""
+    """A file whose lines a reader understands. If these are not its own, `lines` has where each of them is in the file."""
 
     path: str
     blocks: Iterator[bytes]
     reader: type[Any]
+    lines: Sequence[int] | None = None
 
 
 def reader_of(line: bytes) -> type[Any] | None:
@@ -64,20 +73,31 @@ def reader_of(line: bytes) -> type[Any] | None:
     return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
 
 
-def source(path: str, blocks: Iterator[bytes]) -> Source | None:
-    """Find the reader for a file, by the first of its lines that one understands."""
-    passed = 0
-    first = next(blocks, b"")
-    blocks = chain((first,), blocks)
+def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
+    """Find the reader for a file, by the first of its lines that one understands. Those before it may be an ordinary log."""
+    first = next(chunks, b"")
+    if is_export(first):
+        export = Export(path, chain((first,), chunks))
+        return Source(path, export.blocks(), AuditReader, export.lines)
+    blocks, passed = whole_lines(chain((first,), chunks), path, limits), 0
     if first.lstrip().startswith((b"{\n", b"{\r")):
         blocks = one_line_each(blocks)
-    for block in blocks:
-        for line in block.split(b"\n"):
-            for text, unwrap in views(line):
-                if reader := reader_of(text):
-                    blocks = chain((b"\n" * passed + block,), blocks)
-                    return Source(path, blocks if text == line else unwrap(blocks), reader)
-        passed += block.count(b"\n")
+    with suppress(Incomplete):
+        for block in blocks:
+            # An API server may print its audit log among its own lines.
+            if (passed < RECOGNISED_LINES or b"auditID" in block) and (found := _reader_in(block)):
+                blocks = chain((b"\n" * passed + block,), blocks)
+                return Source(path, found[1](blocks), found[0])
+            components.read(path, passed + 1, block)
+            passed += line_ends(block)
+    return None
+
+
+def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
+    for line in block.split(b"\n"):
+        for text, unwrap in views(line):
+            if reader := reader_of(text):
+                return reader, iter if text == line else unwrap
     return None
 
 
@@ -94,6 +114,10 @@ class Sources:
     def are_several(self) -> bool:
         return len(self._sources) > 1
 
+    @property
+    def have_audit_log(self) -> bool:
+        return any(each.reader is AuditReader for each in self._sources)
+
     def facts(self, context: Context) -> Iterator[list[Fact]]:
         """The facts of all files, in blocks."""
         for number, source in enumerate(self._sources):
@@ -102,7 +126,7 @@ class Sources:
             try:
                 for block in source.blocks:
                     first, before = lines.number, lines.events
-                    events = lines.decoded(block)
+                    events = self._decoded(lines, block, number)
                     self.events += lines.events - before
                     yield self._read(reader, number * LINES + first, events, context.streams)
             except Incomplete:
@@ -114,7 +138,14 @@ class Sources:
     def place(self, place: int) -> tuple[str, int]:
         """The file and the line of a place."""
         number, line = divmod(place, LINES)
-        return self._sources[number].path, line
+        path, _, _, lines = self._sources[number]
+        return path, line if lines is None else lines[line]
+
+    def _decoded(self, lines: Lines, block: bytes, number: int) -> list[Any]:
+        try:
+            return lines.decoded(block)
+        except InvalidInput as error:
+            raise Malformed(number * LINES + (error.line or 0), error.args[2]) from error
 
     def _read(self, reader: Reader, first: int, events: list[Any], streams: Streams) -> list[Fact]:
         found: list[Fact] = []

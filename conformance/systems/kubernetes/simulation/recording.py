@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kubeproof.conformance.run import format as format_
 from kubeproof.conformance.run.format import Judged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
-from kubeproof.conformance.systems.kubernetes.logs.check import judge
-from kubeproof.conformance.systems.kubernetes.logs.sources import source
+from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from kubeproof.conformance.systems.kubernetes.simulation.audit import audit_event
 from kubeproof.conformance.systems.kubernetes.simulation.streams import Streams
 from kubeproof.conformance.systems.kubernetes.simulation.truth import Change, Truth
@@ -43,9 +43,7 @@ class Recording:
 
     def judged(self, limits: Limits) -> Judged:
         """Judge the whole Run, as `kubeproof check` does."""
-        run = source("run", iter([bytes(self._lines)]))
-        assert run is not None
-        return judge([run], limits)
+        return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits)
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""

@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import Leaders
 from kubeproof.conformance.systems.kubernetes.logs.rules.lists import Lists
 from kubeproof.conformance.systems.kubernetes.logs.rules.quotas import Quotas
 from kubeproof.conformance.systems.kubernetes.logs.rules.rejections import DryRuns, Rejections
+from kubeproof.conformance.systems.kubernetes.logs.rules.renewals import Renewals
 from kubeproof.conformance.systems.kubernetes.logs.rules.revisions import Revisions
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import Succession
@@ -31,5 +32,6 @@ RULES: tuple[type[Rule], ...] = (
     Addresses,
     Elections,
     Leaders,
+    Renewals,
     Evictions,
 )

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import Lease, LeaseSpec
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared, Tenure
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure
 
 
 class Elections(Rule):
@@ -17,7 +18,7 @@ class Elections(Rule):
         super().__init__(shared)
         self._moments: dict[Life, Moment] = {}
         """When each Lease was last changed."""
-        self._holders: dict[str, str] = {}
+        self._tenures: dict[str, Tenure] = {}
 
     def changed(self, version: Version, known: Version | None) -> None:
         new, life = election_in(version), version.life
@@ -25,9 +26,7 @@ class Elections(Rule):
             return
         begin, self._moments[life] = self._moments.get(life), self.clocks.moment(version.write)
         holder = new.holder_identity or ""
-        if version.write is not None and self._holders.get(life.name) != holder:
-            self._holders[life.name] = holder
-            self.tenures.append(Tenure(life.name, holder, version.write.ended))
+        self._note_tenure(version, new, holder)
         if known is None or begin is None or (old := election_in(known)) is None:
             return
         is_direct = known is version.before and version.is_direct
@@ -39,6 +38,18 @@ class Elections(Rule):
 
     def retired(self, life: Life) -> None:
         self._moments.pop(life, None)
+
+    def _note_tenure(self, version: Version, spec: LeaseSpec, holder: str) -> None:
+        lease = version.life.name
+        time = version.write.ended if version.write else seconds_between(time_text(0), spec.renew_time or "")
+        if time is None or lease in self.processes.without_bodies:
+            return
+        line, tenure = Line(time, version.place), self._tenures.get(lease)
+        if tenure is not None and tenure.holder == holder:
+            tenure.last = line
+        else:
+            self._tenures[lease] = Tenure(lease, holder, line, line)
+            self.tenures.append(self._tenures[lease])
 
     def _check_transitions(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, is_direct: bool) -> None:
         was, now = old.holder_identity, new.holder_identity

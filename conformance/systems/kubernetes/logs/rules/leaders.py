@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import described
 from kubeproof.conformance.systems.kubernetes.logs.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import election_in
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Unfenced, writing
 
 ID = "one_active_leader"
 UNGUARDED = frozenset({"leases", "leasecandidates"})
@@ -24,8 +25,30 @@ class _Write(NamedTuple):
     what: str
 
 
-class Leaders(Rule):
-    """A process with several Leases needs one of them: the logs do not tell which one guards a write."""
+class Candidates(Rule):
+    """A rule about the writes of candidates. A process with several Leases needs one: no log tells which one guards a write."""
+
+    def note_holder(self, role: Role) -> None:
+        """A process has written while it held its Lease."""
+        if role.is_ambiguous:
+            self.cannot_tell(role.lease)
+        elif role.has_rivals:
+            self.checked(ID)
+
+    def cannot_tell(self, lease: str) -> None:
+        """Two candidates look like one process."""
+        why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
+        self.findings.obstacles.setdefault(ID, why)
+        self.findings.obstacles.setdefault("release_only_own", why)
+
+    def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
+        """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""
+        key, role = (self.processes.actors[write.actor].process, lease, holder), self.processes.role(write.actor, lease)
+        self.unfenced.setdefault((key, tenure), Unfenced(*key, min(role.identities if role else (), default=""))).add(write, what)
+
+
+class Leaders(Candidates):
+    """Compares each write of a candidate with the versions of its Lease."""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
@@ -59,28 +82,15 @@ class Leaders(Rule):
         request = outcome.request
         if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED and self.processes.roles(request.actor):
             what = described(outcome.resource, outcome.name)
-            self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else f"{request.verb}s {what}"))
+            self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else writing(request.verb, what)))
 
     def _take(self, request: Request, what: str) -> None:
         for role in self.processes.roles(request.actor) if request.is_new else ():
             lease = self.history.latest["leases"].get(role.lease)
             if lease is not None and (spec := election_in(lease)) and spec.holder_identity in role.identities:
-                self._note_holder(role)
+                self.note_holder(role)
                 return
-        self.agenda.after(
-            request, partial(self._check, _Write(request, f"{request.verb}{'es' if request.verb == 'patch' else 's'} {what}"))
-        )
-
-    def _note_holder(self, role: Role) -> None:
-        if role.is_ambiguous:
-            self._cannot_tell(role.lease)
-        elif role.has_rivals:
-            self.checked(ID)
-
-    def _cannot_tell(self, lease: str) -> None:
-        why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
-        self.findings.obstacles.setdefault(ID, why)
-        self.findings.obstacles.setdefault("release_only_own", why)
+        self.agenda.after(request, partial(self._check, _Write(request, writing(request.verb, what))))
 
     def _check_handover(self, version: Version, known: Version) -> None:
         """Two holders that look like one process may be two, or one that has restarted."""
@@ -92,7 +102,7 @@ class Leaders(Rule):
                 # Components call themselves HOST_UUID.
                 is_restart = role.has_rivals and last.partition("_")[0] == new.holder_identity.partition("_")[0]
                 if not is_restart:
-                    self._cannot_tell(role.lease)
+                    self.cannot_tell(role.lease)
             self._last_holders[role.lease] = new.holder_identity or last or ""
 
     def _check(self, write: _Write) -> None:
@@ -105,6 +115,8 @@ class Leaders(Rule):
         held = [self._held_by_others(role, request, first, last) for role in self.processes.roles(request.actor)]
         if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
             actor, holder = self.processes.actors[request.actor], spec.holder_identity or "nobody"
+            if self.clocks.confirms(window):
+                self.note_unfenced(request, write.what, lease.life.name, holder, spec.lease_transitions)
             if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
                 # A violation that rests on times may be withdrawn when clocks turn out to differ, so it must hide no other.
                 if request.is_new:
@@ -130,7 +142,7 @@ class Leaders(Rule):
             if spec.holder_identity not in holders and (spec.holder_identity or not self._is_long_free(version, role, request)):
                 return None
             if spec.holder_identity in role.identities:
-                self._note_holder(role)
+                self.note_holder(role)
                 return None
             # The actor may have held the Lease in versions that no log has.
             later = next_ and election_in(next_)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from heapq import heappop, heappush
 from itertools import count
 from typing import ClassVar, NamedTuple
@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD, LIST, WATC
 from kubeproof.conformance.systems.kubernetes.logs.history import History
 from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenced
 
 
 class Agenda:
@@ -33,14 +34,6 @@ class Agenda:
         self.next = self._waiting[0][0] if self._waiting else float("inf")
 
 
-class Tenure(NamedTuple):
-    """The holder of a Lease from a time on; "" if it was released."""
-
-    lease: str
-    holder: str
-    began: float
-
-
 class Shared(NamedTuple):
     """What rules read and add to."""
 
@@ -49,12 +42,14 @@ class Shared(NamedTuple):
     processes: Processes
     agenda: Agenda
     tenures: list[Tenure]
+    unfenced: dict[Hashable, Unfenced]
 
 
 class Rule:
     """A rule gets what it has methods for, about its `resources` or about all.
 
     - `streamed(stream, type, event)`: each event of a watch, in the order of that watch.
+    - `renewed(renewals)`: the updates of Leases by electors, before all that follows.
     - `sighted_again(version, sighting)`: a further line with a version. `shared(version, sighting)`: one of another object.
     - `overtaken(request, later)`: a response with a version that is not below that of a write which began after it.
     - `changed(version, known)`: each version, in ascending order, with the last one of that object that has content.
@@ -67,7 +62,7 @@ class Rule:
     resources: ClassVar[tuple[str, ...]] = ()
 
     def __init__(self, shared: Shared) -> None:
-        self.history, self.findings, self.processes, self.agenda, self.tenures = shared
+        self.history, self.findings, self.processes, self.agenda, self.tenures, self.unfenced = shared
         self.clocks = self.history.clocks
         self.checked, self.violated = self.findings.checked.add, self.findings.violated
 

@@ -1,0 +1,67 @@
+// Draws each incident on one time axis (report/time_axis.py has its data). Text from logs is only ever set as textContent.
+for (const root of document.querySelectorAll(".time-axis")) {
+  const { lanes, sentences, texts } = JSON.parse(root.querySelector("script").textContent);
+  const make = (parent, tag, className = "", textContent = "") =>
+    parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }));
+  const items = lanes.flatMap((lane) => [...lane.bands, ...lane.marks]);
+  const begin = (item) => item.begin ?? item.time, end = (item) => item.end ?? item.time;
+  const around = (some) => {
+    const from = Math.min(...some.map(begin)), to = Math.max(...some.map(end)), margin = Math.max((to - from) / 20, 1);
+    return [from - margin, to + margin];
+  };
+  const stamp = (time) => new Date(time * 1000).toISOString();
+  let shown = around(items), chosen = null;
+
+  const bar = make(root, "div", "bar"), chart = make(root, "div", "chart"), opened = make(root, "div", "opened");
+  const zoom = (factor) => {
+    const centre = chosen ? begin(chosen) : (shown[0] + shown[1]) / 2, half = Math.max(((shown[1] - shown[0]) * factor) / 2, 0.05);
+    return [centre - half, centre + half];
+  };
+  const move = (share) => shown.map((time) => time + share * (shown[1] - shown[0]));
+  const controls = { "Zoom in": () => zoom(1 / 3), "Zoom out": () => zoom(3), Earlier: () => move(-0.5), Later: () => move(0.5), All: () => around(items) };
+  for (const [name, next] of Object.entries(controls)) make(bar, "button", "", name).onclick = () => { shown = next(); draw(); };
+
+  const story = make(root, "ol", "story");
+  for (const sentence of sentences) {
+    const button = make(make(story, "li"), "button", sentence.kind, `${stamp(sentence.time).slice(11, 19)} ${sentence.what}`);
+    button.onclick = () => open(sentence);
+  }
+
+  function open(item) {
+    chosen = item;
+    if (end(item) < shown[0] || begin(item) > shown[1]) shown = zoom(1);
+    opened.replaceChildren();
+    make(opened, "b", "", `${stamp(begin(item)).slice(11, 23)} ${item.what}`);
+    make(opened, "div", "hint", `${item.file}:${item.line}`);
+    if (texts[item.file]?.[item.line]) make(opened, "pre", "", texts[item.file][item.line]);
+    draw();
+  }
+
+  function draw() {
+    const span = shown[1] - shown[0], percent = (time) => Math.min(100, Math.max(0, (100 * (time - shown[0])) / span));
+    chart.replaceChildren();
+    make(chart, "span", "hint", `${stamp(shown[0]).slice(5, 10)}, UTC`);
+    const axis = make(chart, "div", "axis");
+    const steps = [0.01, 0.05, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 300, 600, 1800, 3600, 21600, 86400];
+    const step = steps.find((each) => span / each <= 10) ?? 86400 * Math.ceil(span / 864000);
+    for (let tick = Math.ceil(shown[0] / step) * step; tick < shown[1]; tick += step) {
+      const text = stamp(tick + 0.001), label = step >= 21600 ? text.slice(5, 16).replace("T", " ") : text.slice(11, step < 1 ? 22 : 19);
+      make(axis, "span", "", label).style.left = `${percent(tick)}%`;
+    }
+    for (const lane of lanes) {
+      make(chart, "span", "name", lane.name);
+      const row = make(chart, "div", "row");
+      for (const item of [...lane.bands, ...lane.marks].filter((each) => end(each) >= shown[0] && begin(each) <= shown[1])) {
+        const isBand = "begin" in item, isChosen = chosen?.what === item.what && begin(chosen) === begin(item);
+        const button = make(row, "button", `${isBand ? "band" : "mark"} is-${item.kind}${isChosen ? " chosen" : ""}`, isBand ? item.what : "");
+        button.title = button.ariaLabel = item.what;
+        button.style.left = `${percent(begin(item))}%`;
+        if (isBand) button.style.width = `${percent(item.end) - percent(item.begin)}%`;
+        button.onclick = () => open(item);
+      }
+    }
+  }
+
+  const wrong = sentences.find((each) => each.kind === "wrong");
+  wrong ? open(wrong) : draw();
+}

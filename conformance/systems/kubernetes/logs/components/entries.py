@@ -1,0 +1,156 @@
+"""Reads the lines of ordinary logs that are about leaders. There are few of them, so all are kept."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from itertools import pairwise
+from pathlib import Path
+
+from kubeproof.conformance.run.format import Evidence
+from kubeproof.conformance.run.ndjson import line_ends
+from kubeproof.conformance.systems.kubernetes.logs.components.headers import Message, message_in
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind, lines_with_keywords, matched
+
+BURST_S = 10.0
+"""Equal hints within so many seconds of a first one are only counted."""
+LONGEST_MESSAGE = 1 << 14
+"""Longer lines are dumps of objects."""
+
+_REPEATED = (Kind.HINT, Kind.UNREACHABLE)
+_LOGGER = re.compile(r"([\w.]*raft): ")
+_SUFFIXES = re.compile(r"(\.(log|txt|json|ndjson|gz|zst|xz|bz2|\d+))+$")
+
+
+@dataclass(slots=True, eq=False)
+class Log:
+    """The lines of one component in one file, in the order in which it wrote them."""
+
+    path: str
+    name: str
+    entries: list[Entry] = field(default_factory=list)
+    bursts: dict[tuple[str, str], Entry] = field(default_factory=dict)
+
+
+@dataclass(slots=True, eq=False)
+class Entry:
+    """A line with what its pattern has found in it, as `Kind` explains. It stands for `count` equal lines."""
+
+    log: Log = field(repr=False)
+    line: int
+    kind: Kind
+    time: float
+    has_zone: bool
+    has_year: bool
+    is_whole: bool
+    pid: str
+    member: str
+    term: int | None
+    other: str
+    hint: str
+    """For hashicorp/raft, the name of the logger, which tells Consul, Nomad and Vault apart."""
+    count: int = 1
+
+    def evidence(self, what: str) -> Evidence:
+        """The line, as part of a proof."""
+        return Evidence(self.log.path, self.line, what)
+
+
+def has_entries(block: bytes) -> bool:
+    """Whether some lines have a message about leaders."""
+    logs = ComponentLogs()
+    logs.read("", 1, block)
+    return bool(logs.count or logs.undated)
+
+
+class ComponentLogs:
+    """Takes the blocks of files. `count` is that of their entries, and `undated` of those that are omitted for lack of a time."""
+
+    def __init__(self) -> None:
+        self.count = self.undated = 0
+        self._logs: dict[tuple[str, str], Log] = {}
+
+    def read(self, path: str, line: int, block: bytes) -> None:
+        """Read a block that begins with this line."""
+        counted = 0
+        for begin, end in lines_with_keywords(block):
+            line, counted = line + line_ends(block[counted:begin]), begin
+            if end - begin < LONGEST_MESSAGE and block.find(b"auditID", begin, end) < 0:
+                self._add(path, line, message_in(block[begin:end].decode(errors="replace").rstrip()))
+
+    def _add(self, path: str, line: int, message: Message) -> None:
+        found = matched(message.text)
+        if found is None:
+            return
+        if message.time is None:
+            self.undated += 1
+            return
+        self.count += 1
+        (pattern, groups), key = found, (path, message.origin)
+        log = self._logs.get(key) or self._logs.setdefault(key, Log(path, _name(path, message.origin)))
+        member, term, other, hint = groups.get("member") or "", groups.get("term"), groups.get("other") or "", pattern.hint
+        if pattern.kind in (Kind.ENTERS, Kind.WINS):
+            logger = _LOGGER.search(message.text)
+            hint, other = logger[1] if logger else "raft", other.lower()
+        entry = Entry(log, line, pattern.kind, *message.time, message.pid, member, int(term) if term else None, other, hint)
+        if pattern.kind in _REPEATED:
+            first = log.bursts.get((hint, "" if hint else other))
+            if first is not None and abs(entry.time - first.time) < BURST_S:
+                first.count += 1
+                return
+            log.bursts[hint, "" if hint else other] = entry
+        log.entries.append(entry)
+
+    def finished(self, near: float | None) -> list[Log]:
+        """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
+        logs = list(self._logs.values())
+        entries = [entry for log in logs for entry in log.entries]
+        near = next((each.time for each in entries if each.has_year), near) or next((each.time for each in entries), 0.0)
+        for entry in entries:
+            entry.time = entry.time if entry.has_year else _in_nearest_year(entry.time, near)
+        for log in logs:
+            _put_in_order(log.entries)
+        _tell_apart(logs)
+        return logs
+
+
+def _name(path: str, origin: str) -> str:
+    """A container is named after its pod, and a file of /var/log/pods after its folders."""
+    if origin:
+        pod, _, container = origin.partition("/")
+        return pod if container and container in pod else origin
+    file = Path(path)
+    name = _SUFFIXES.sub("", file.name)
+    return "/".join(file.parts[-3:-1]) or name if name[:1].isdecimal() else name
+
+
+def _tell_apart(logs: Iterable[Log]) -> None:
+    """Files of one name in several folders are those of several machines."""
+    by_name: dict[str, list[Log]] = {}
+    for log in logs:
+        by_name.setdefault(log.name, []).append(log)
+    for same in by_name.values():
+        if len({Path(log.path).parent for log in same}) > 1:
+            for log in same:
+                log.name = f"{Path(log.path).parent.name}/{log.name}"
+
+
+def _in_nearest_year(time: float, near: float) -> float:
+    date, year, times = datetime.fromtimestamp(time, UTC), datetime.fromtimestamp(near, UTC).year, []
+    for each in (year - 1, year, year + 1):
+        with suppress(ValueError):  # 29 February
+            times.append(date.replace(year=each).timestamp())
+    return min(times, key=lambda each: abs(each - near), default=time)
+
+
+def _put_in_order(entries: list[Entry]) -> None:
+    """`journalctl -r` and clouds print the latest line first. etcd 3.4 gives some lines only whole seconds."""
+    steps = [later.time - earlier.time for earlier, later in pairwise(entries)]
+    if sum(step <= -1 for step in steps) > sum(step >= 1 for step in steps):
+        entries.reverse()
+    for earlier, later in pairwise(entries):
+        if later.is_whole and 0 < earlier.time - later.time < 1:
+            later.time = earlier.time

@@ -1,0 +1,104 @@
+"""Checks what the logs of client-go's electors can prove: that two processes have believed to lead at the same time."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.raft import Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID
+
+ZONES_DIFFER_S = 14 * 60
+"""An overlap of this length may be the difference of two time zones, which is at least a quarter of an hour."""
+
+
+@dataclass(slots=True, eq=False)
+class Belief:
+    """A process believes to hold a Lease from `first` to `last` at least. The first line is its acquisition, or the log's.
+
+    It `is_given_up` at `last`, or else its log just ends, or goes on with a `restart`.
+    """
+
+    lease: str
+    first: Entry
+    last: Entry
+    is_given_up: bool = False
+    restart: Entry | None = None
+
+    @property
+    def name(self) -> str:
+        return self.first.log.name
+
+
+def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
+    """By Lease, the earliest first. A log may have been saved twice."""
+    found: dict[str, list[Belief]] = defaultdict(list)
+    for belief in sorted((each for log in logs for each in _beliefs(log)), key=lambda each: each.first.time):
+        same = found[belief.lease]
+        if not same or belief.first.time - same[-1].first.time >= 1 or belief.first.pid != same[-1].first.pid:
+            same.append(belief)
+        elif belief.last.time > same[-1].last.time:
+            same[-1] = belief
+    return found
+
+
+def _beliefs(log: Log) -> Iterator[Belief]:
+    held: dict[tuple[str, str], Belief] = {}
+    first_of: dict[str, Entry] = {}
+    waiting: set[tuple[str, str]] = set()
+    for entry in log.entries:
+        key, first = (entry.pid, entry.other), first_of.setdefault(entry.pid, entry)
+        if entry.kind is Kind.ATTEMPTS:
+            waiting.add(key)
+            for belief in held.values():
+                if belief.lease == entry.other and belief.restart is None and entry.time > belief.last.time:
+                    belief.restart = entry
+            held.pop(key, None)
+        elif entry.kind is Kind.ACQUIRES or (entry.kind in (Kind.RENEWS, Kind.FAILS) and key not in held and key not in waiting):
+            waiting.add(key)
+            held[key] = Belief(entry.other, entry if entry.kind is Kind.ACQUIRES else first, entry)
+            yield held[key]
+        if entry.kind in (Kind.RENEWS, Kind.FAILS, Kind.EXITS, Kind.STOPS):
+            for own in [each for each in held if each[0] == entry.pid and entry.other in ("", each[1])]:
+                held[own].last, held[own].is_given_up, held[own].restart = entry, entry.kind is not Kind.RENEWS, None
+                if held[own].is_given_up:
+                    del held[own]
+
+
+def overlaps(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
+    """The former leaders, each with the first process that has acquired the Lease while it still believed to hold it."""
+    for former, next_ in pairwise(beliefs):
+        if next_.first.kind is Kind.ACQUIRES and former.last.time - next_.first.time > CLOCKS_DIFFER_S:
+            yield former, next_
+
+
+def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[float, float] | None) -> None:
+    """Check all times but the `audited` ones.
+
+    A log that just ends proves nothing: its process may have been killed, or may still believe to lead.
+    """
+    for former, next_ in pairwise(beliefs):
+        is_another = former.first.log is not next_.first.log or former.first.time < next_.first.time < former.last.time
+        if is_another and next_.first.kind is Kind.ACQUIRES and (former.is_given_up or former.restart):
+            outcomes.checked.add(ID)
+    for former, next_ in overlaps(beliefs):
+        if audited and audited[0] <= next_.first.time and former.last.time <= audited[1] + CLOCKS_DIFFER_S:
+            continue
+        seconds = former.last.time - next_.first.time
+        if seconds >= ZONES_DIFFER_S and not (former.last.has_zone and next_.first.has_zone):
+            why = f"the logs of {former.name} and {next_.name} may be in two time zones: save them with --timestamps"
+            outcomes.obstacles.setdefault(ID, why)
+            continue
+        outcomes.violated(
+            ID,
+            f"{former.name} believes to hold Lease {former.lease} for at least {seconds:.1f} s "
+            f"after {next_.name} has acquired it; only an audit log tells whether both have written",
+            (former.first, f"{former.name} leads"),
+            (next_.first, f"{next_.name} acquires the Lease"),
+            (former.last, f"{former.name} {'gives it up' if former.is_given_up else 'still leads'}"),
+        )

@@ -1,0 +1,123 @@
+"""The messages that say something about leaders, as etcd 3.4 to 3.7, hashicorp/raft and client-go word them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from enum import Enum, auto
+from typing import NamedTuple
+
+
+class Kind(Enum):
+    """What a message says. The comments name the groups of its pattern."""
+
+    NAME = auto()  # other: the name of an etcd member
+    CLUSTER = auto()  # member, other: the id of its cluster
+    START = auto()  # member, term: it has read its state from disk
+    ROLE = auto()  # member, term, other: the role
+    VOTE = auto()  # member, term, other: the candidate
+    KNOWS = auto()  # member, term, other: the leader
+    LOSES = auto()  # member, term, other: the leader
+    NO_QUORUM = auto()
+    LOG_LOST = auto()
+    UNREACHABLE = auto()  # other: a peer
+    ENTERS = auto()  # member: an address, other: the role in hashicorp/raft, perhaps term
+    WINS = auto()  # perhaps term
+    ATTEMPTS = auto()  # other: a Lease, as for the next three
+    ACQUIRES = auto()
+    RENEWS = auto()
+    FAILS = auto()
+    EXITS = auto()
+    STOPS = auto()
+    HINT = auto()  # perhaps other: a duration
+
+
+class Pattern(NamedTuple):
+    """Only lines with the `keyword` are decoded. `hint` is the predicate of a sentence about the process."""
+
+    kind: Kind
+    keyword: str
+    expression: re.Pattern[str]
+    hint: str = ""
+
+
+def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
+    return Pattern(kind, keyword, re.compile(expression or re.escape(keyword)), hint)
+
+
+_ID = "[0-9a-f]{1,16}"
+_MEMBER, _OTHER, _TERM = rf"\b(?P<member>{_ID})", f"(?P<other>{_ID})", r"(?P<term>\d{1,20})"
+_LEASE = r"""(?:\.\.\.)?"?(?:.*? lock=\\?"?| )(?P<other>[\w.-]+/[\w.:-]*\w)"""
+_DURATION = r"(?P<other>\d[\d.hm]*[µnm]?s)"
+
+PATTERNS = (
+    _pattern(Kind.NAME, "starting an etcd server", r"starting an etcd server .*? name=(?P<other>\S+)"),
+    _pattern(Kind.NAME, "embed: name = ", r"name = (?P<other>\S+)"),
+    _pattern(Kind.CLUSTER, "starting member ", rf"starting member {_MEMBER} in cluster {_OTHER}"),
+    _pattern(Kind.CLUSTER, " local member", rf" local member(?=.* local-member-id={_MEMBER})(?=.* cluster-id={_OTHER})"),
+    _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]*\], term: {_TERM}"),
+    # hashicorp/raft logs no term here, but one without a configuration has none.
+    _pattern(Kind.START, "initial configuration", r"raft: initial configuration:? index=(?P<term>0\b)?"),
+    _pattern(Kind.ROLE, " became ", rf"{_MEMBER} became (?P<other>follower|(?:pre-)?candidate|leader) at term {_TERM}"),
+    _pattern(Kind.UNREACHABLE, " became ", rf"peer (?=became inactive .* peer-id={_OTHER})"),
+    _pattern(Kind.UNREACHABLE, " became ", rf"peer {_OTHER} became inactive"),
+    _pattern(Kind.VOTE, "cast MsgVote for", rf"{_MEMBER} \[[^\]]*\] cast MsgVote for {_OTHER} \[[^\]]*\] at term {_TERM}"),
+    _pattern(Kind.KNOWS, "raft.node: ", rf"{_MEMBER} (?:elected leader|changed leader from {_ID} to) {_OTHER} at term {_TERM}"),
+    _pattern(Kind.LOSES, "raft.node: ", rf"{_MEMBER} lost leader {_OTHER} at term {_TERM}"),
+    _pattern(Kind.NO_QUORUM, "stepping down", "failed to contact quorum of nodes, stepping down"),
+    _pattern(Kind.NO_QUORUM, "stepped down to follower since quorum"),
+    _pattern(Kind.LOG_LOST, "tocommit(", r"tocommit\(\d+\) is out of range"),
+    _pattern(
+        Kind.ENTERS,
+        "entering ",
+        rf"(?i)(?=.*Node at (?P<member>\S+))(?=.*entering (?P<other>follower|candidate|leader) state)(?:.*term[= ]{_TERM})?",
+    ),
+    _pattern(Kind.WINS, "lection won", rf"raft: [Ee]lection won(?:.*term={_TERM})?"),
+    _pattern(Kind.ATTEMPTS, "to acquire leader lease", rf"ttempting to acquire leader lease{_LEASE}"),
+    _pattern(Kind.ACQUIRES, "uccessfully acquired lease", rf"uccessfully acquired lease{_LEASE}"),
+    _pattern(Kind.RENEWS, "uccessfully renewed lease", rf"uccessfully renewed lease{_LEASE}"),
+    _pattern(Kind.FAILS, "ailed to renew lease", rf"ailed to renew lease{_LEASE}"),
+    _pattern(Kind.EXITS, "election lost", "[Ll]eader ?election lost"),
+    _pattern(Kind.STOPS, "Requested to terminate"),
+    _pattern(Kind.STOPS, "shutting down", "received (?:signal;|terminated signal,|interrupt signal,) shutting down"),
+    _pattern(Kind.STOPS, "Stopping and waiting for leader election runnables"),
+    _pattern(
+        Kind.HINT,
+        "heartbeat on time",
+        rf"heartbeat on time(?:.*(?:exceeded-duration=|timeout for ){_DURATION})?",
+        "sends a heartbeat late",
+    ),
+    _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:.* took={_DURATION})?", "applies a request slowly"),
+    _pattern(Kind.HINT, "took too long", rf"took too long \({_DURATION}\) to execute", "applies a request slowly"),
+    _pattern(
+        Kind.HINT, "took too long", "waiting for ReadIndex response took too long", "waits for its leader to confirm a read"
+    ),
+    _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:.* took={_DURATION})?", "syncs its disk slowly"),
+    _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
+    _pattern(Kind.HINT, "forcing restart", "", "is restarted with --force-new-cluster"),
+    _pattern(Kind.HINT, "database space exceeded", "", "has exceeded its quota of space"),
+    _pattern(Kind.HINT, "eartbeat timeout reached", "", "misses its leader's heartbeats"),
+    _pattern(Kind.HINT, "rror retrieving ", "rror retrieving (?:resource|lease) lock", "cannot read its Lease"),
+)
+_KEYWORDS = tuple({each.keyword.encode(): None for each in PATTERNS})
+
+
+def lines_with_keywords(block: bytes) -> Iterator[tuple[int, int]]:
+    """Where the lines begin and end that may match a pattern. Searching a block is much faster than looking at each line."""
+    spans = set()
+    for keyword in _KEYWORDS:
+        at = block.find(keyword)
+        while at >= 0:
+            end = block.find(b"\n", at)
+            end = len(block) if end < 0 else end
+            spans.add((block.rfind(b"\n", 0, at) + 1, end))
+            at = block.find(keyword, end)
+    return iter(sorted(spans))
+
+
+def matched(text: str) -> tuple[Pattern, dict[str, str | None]] | None:
+    """The pattern of a message, with its groups."""
+    for pattern in PATTERNS:
+        if pattern.keyword in text and (found := pattern.expression.search(text)):
+            return pattern, found.groupdict()
+    return None

@@ -1,0 +1,129 @@
+"""Checks what the ordinary logs of Raft can prove: who has led which term, and what each member has kept on its disk."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kubeproof.conformance.run.format import Violation
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster, Process
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+
+ELECTION_SAFETY, ONE_VOTE, MONOTONE_TERM, DURABLE = "election_safety", "one_vote_per_term", "monotone_term", "durable_state"
+
+
+@dataclass(slots=True)
+class Outcomes:
+    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has."""
+
+    checked: set[str] = field(default_factory=set)
+    obstacles: dict[str, str] = field(default_factory=dict)
+    violations: list[tuple[Entry, Violation]] = field(default_factory=list)
+
+    def violated(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
+        """Note a violation, which the last of the lines completes."""
+        self.checked.add(id_)
+        evidence = [entry.evidence(what) for entry, what in (lines[-1], *lines[:-1])]
+        self.violations.append((lines[-1][0], Violation(id_, reason, evidence)))
+
+
+class Witness(NamedTuple):
+    """A line in which a `member` names the `leader` of a term, which may be itself."""
+
+    member: str
+    leader: str
+    term: int
+    entry: Entry
+
+
+def witnesses(cluster: Cluster) -> Iterator[Witness]:
+    """In the order of time. Before version 1.7, hashicorp/raft names the term only when it becomes a candidate."""
+    candidacies: dict[str, int | None] = {}
+    for member, entry in cluster.entries():
+        if entry.kind is Kind.ENTERS:
+            candidacies[member] = entry.term
+        elif entry.kind is Kind.WINS and (term := entry.term or candidacies.get(member)):
+            yield Witness(member, member, term, entry)
+        elif entry.term and (entry.kind is Kind.KNOWS or (entry.kind, entry.other) == (Kind.ROLE, "leader")):
+            yield Witness(member, entry.other if entry.kind is Kind.KNOWS else member, entry.term, entry)
+
+
+def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
+    """No rule here compares the clocks of two members."""
+    _check_leaders(cluster, outcomes)
+    for member, processes in cluster.members.items():
+        if processes[0].is_etcd:
+            _check_terms(cluster.name(member), processes, outcomes)
+            _check_votes(cluster, member, outcomes)
+    for member, entry in cluster.entries():
+        if entry.kind is Kind.LOG_LOST:
+            reason = f"{cluster.name(member)} has lost entries that it had acknowledged"
+            outcomes.violated(DURABLE, reason, (entry, "its leader commits an index beyond the end of its log"))
+
+
+def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:
+    by_term: dict[int, dict[str, Witness]] = {}
+    for witness in witnesses(cluster):
+        if len(cluster.members) > 1:
+            outcomes.checked.add(ELECTION_SAFETY)
+        by_term.setdefault(witness.term, {}).setdefault(witness.leader, witness)
+    for term, leaders in by_term.items():
+        if len(leaders) > 1:
+            names = [cluster.name(each) for each in leaders]
+            lines = [
+                (
+                    each.entry,
+                    f"{cluster.name(each.member)} {'wins' if each.member == each.leader else f'follows {name} in'} term {term}",
+                )
+                for each, name in zip(leaders.values(), names, strict=True)
+            ]
+            outcomes.violated(ELECTION_SAFETY, f"{' and '.join(names)} are both leader of term {term}", *lines)
+
+
+def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
+    last: Entry | None = None
+    stored: Entry | None = None
+    for process in processes:
+        for entry in process.entries:
+            if entry.term is None:
+                stored = last if entry.kind is Kind.STOPS else stored
+                continue
+            if last is not None and entry.time >= last.time:
+                outcomes.checked.add(MONOTONE_TERM)
+                if entry.term < (last.term or 0):
+                    _report_term(name, entry, stored if entry.kind is Kind.START else last, outcomes)
+                    stored = None
+            # etcd logs a term before it stores it. By the time that it knows the leader, it has had a message of that term.
+            last, stored = entry, entry if entry.kind in (Kind.START, Kind.KNOWS) else stored
+
+
+def _report_term(name: str, entry: Entry, had: Entry | None, outcomes: Outcomes) -> None:
+    if had is None or (had.term or 0) <= (entry.term or 0):
+        why = f"{name} restarts in term {entry.term}, but may have crashed before it had stored the next one"
+        outcomes.obstacles.setdefault(MONOTONE_TERM, why)
+        return
+    now = f"{name} {'restarts' if entry.kind is Kind.START else 'is'} in term {entry.term}"
+    outcomes.violated(MONOTONE_TERM, f"{now} after term {had.term}", (had, f"{name} is in term {had.term}"), (entry, now))
+
+
+def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
+    name, votes = cluster.name(member), dict[int, tuple[str, Entry]]()
+    for process in cluster.members[member]:
+        unsent: set[int] = set()
+        for entry in process.entries:
+            is_candidate = (entry.kind, entry.other) == (Kind.ROLE, "candidate")
+            if entry.kind in (Kind.KNOWS, Kind.STOPS):
+                unsent.clear()
+            if entry.term is None or not (is_candidate or entry.kind is Kind.VOTE):
+                continue
+            outcomes.checked.add(ONE_VOTE)
+            vote = member if is_candidate else entry.other, entry
+            first, unsent = votes.setdefault(entry.term, vote), {entry.term}
+            if first[0] != vote[0]:
+                both = [(each, f"{name} votes for {cluster.name(candidate)}") for candidate, each in (first, vote)]
+                reason = f"{name} votes for {cluster.name(first[0])} and for {cluster.name(vote[0])} in term {entry.term}"
+                outcomes.violated(ONE_VOTE, reason, *both)
+        for term in unsent:  # a vote that a crash takes before it is stored was never sent
+            del votes[term]

@@ -1,0 +1,78 @@
+"""Converts the entries of Google's Cloud Audit Logs to audit events.
+
+Their fields: https://cloud.google.com/kubernetes-engine/docs/how-to/audit-logging
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Any
+
+LONGEST_REQUEST = timedelta(seconds=5)
+"""An entry has only the end of its request, which is assumed to have taken no longer than client-go waits for a Lease."""
+STATUSES = {
+    3: (400, "BadRequest"),
+    5: (404, "NotFound"),
+    6: (409, "AlreadyExists"),
+    7: (403, "Forbidden"),
+    8: (429, "TooManyRequests"),
+    10: (409, "Conflict"),
+    16: (401, "Unauthorized"),
+}
+"""By code of gRPC. After any other the outcome is unknown."""
+
+
+def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
+    """None for the entries of other services, and for the start of a request. Raises ValueError."""
+    payload, operation = entry["protoPayload"], entry.get("operation") or {"last": True}
+    if payload.get("serviceName", "k8s.io") != "k8s.io" or not operation.get("last"):
+        return None
+    verb, path = payload.get("methodName", "").rpartition(".")[2], payload.get("resourceName", "")
+    # The query is not logged, so nothing tells what a list has selected.
+    if verb in ("list", "watch") or (reference := _reference(path)) is None:
+        return None
+    ended, caller = datetime.fromisoformat(entry.get("timestamp", "")), payload.get("requestMetadata") or {}
+    event = {
+        "stage": "ResponseComplete",
+        "verb": verb,
+        # Nor is it logged whether a get has asked for the latest version.
+        "requestURI": f"/{path}?resourceVersion=0" if verb == "get" else f"/{path}",
+        "user": {"username": (payload.get("authenticationInfo") or {}).get("principalEmail", "")},
+        "sourceIPs": [caller.get("callerIp", "")],
+        "userAgent": caller.get("callerSuppliedUserAgent", ""),
+        "objectRef": reference,
+        "responseStatus": _status(payload.get("status") or {}),
+        "requestReceivedTimestamp": ended - LONGEST_REQUEST,
+        "stageTimestamp": ended,
+    }
+    for name in ("request", "response"):
+        if isinstance(body := payload.get(name), dict):
+            event[f"{name}Object"] = {key: value for key, value in body.items() if key != "@type"}
+    if verb in ("update", "patch") and not reference["subresource"] and not _is_new(payload):
+        event.pop("responseObject", None)
+    return event
+
+
+def _is_new(payload: dict[str, Any]) -> bool:
+    """Whether a write was certainly no dry run, whose response has the old version with content that was never stored."""
+    bodies = [each if isinstance(each := payload.get(name), dict) else {} for name in ("request", "response")]
+    sent, returned = [(each.get("metadata") or {}).get("resourceVersion") for each in bodies]
+    return bool(sent) and sent != returned
+
+
+def _status(status: dict[str, Any]) -> dict[str, Any]:
+    code, reason = STATUSES.get(status["code"], (500, "")) if status.get("code") else (200, "")
+    return {"code": code, "reason": reason, "message": status.get("message", "")}
+
+
+def _reference(path: str) -> dict[str, str] | None:
+    """Of GROUP/VERSION[/namespaces/NAMESPACE]/RESOURCE[/NAME[/SUBRESOURCE]]."""
+    group, _, *parts = [*path.split("/"), ""]
+    namespace = ""
+    if len(parts) > 3 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
+        _, namespace, *parts = parts
+    if len(parts) < 2:
+        return None
+    resource, name, subresource = [*parts, ""][:3]
+    group = "" if group == "core" else group
+    return {"resource": resource, "namespace": namespace, "name": name, "apiGroup": group, "subresource": subresource}

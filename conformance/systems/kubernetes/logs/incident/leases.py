@@ -1,0 +1,105 @@
+"""The lanes of the components that compete for Leases, from their own logs and from audit logs."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
+from math import inf
+
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Log
+from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief, overlaps
+from kubeproof.conformance.systems.kubernetes.logs.components.members import OF_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.incident.terms import hint_of, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, lasting
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenced
+
+_UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
+
+
+def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, *, is_audited: bool) -> None:
+    """Add what the candidates for one Lease have logged. If it `is_audited`, the audit log tells better who has acquired it."""
+    lease, late = _short(beliefs[0].lease), dict(overlaps(beliefs))
+    for index, belief in enumerate(beliefs):
+        name, first, last = belief.name, belief.first, belief.last
+        previous, next_ = beliefs[index - 1] if index else None, beliefs[index + 1] if index + 1 < len(beliefs) else None
+        what = f"{name} acquires Lease {lease}" + (f" from {previous.name}" if previous and previous.name != name else "")
+        if previous is not None and previous.is_given_up and previous.last.time < first.time:
+            gap = f"at least {lasting(first.time - previous.last.time)} without a leader"
+            what += f", after {gap}"
+            if not is_audited:
+                timeline.add(
+                    f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line))
+                )
+        elif previous is not None and previous.last.time <= first.time:
+            what += ", which has logged no end: it has crashed or was killed" * (previous.name != name)
+        if first.kind is Kind.ACQUIRES:
+            timeline.add(name, mark_of(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
+        # A holder that has logged no end has held the Lease until its successor acquired it, at most.
+        ends = [each.time for each in (belief.restart, next_ and next_.first, last if belief.is_given_up else None) if each]
+        end = min(ends, default=inf)
+        label = f"Lease {lease}" + " (at most)" * (not belief.is_given_up and bool(ends))
+        timeline.add(name, Band(first.time, end, "leader", label, (first.log.path, first.line)))
+        if successor := late.get(belief):
+            timeline.add(name, Band(end, last.time, "former", f"believes to hold {lease}", (last.log.path, last.line)))
+            after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
+            timeline.add(
+                name, mark_of(last, Weight.LEADER, f"{name} gives up Lease {lease} only {after}: it was paused or stalled")
+            )
+        elif belief.is_given_up:
+            how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"
+            timeline.add(name, mark_of(last, Weight.FAULT, f"{name} {how} Lease {lease}"))
+        if belief.restart is not None:
+            timeline.add(name, mark_of(belief.restart, Weight.DRAWN, f"{name} restarts"))
+
+
+def draw_hints(logs: Iterable[Log], timeline: Timeline) -> None:
+    """Add what electors have logged about the cause."""
+    for log in logs:
+        if any(each.kind in OF_LEASES for each in log.entries):
+            for entry in log.entries:
+                if entry.kind is Kind.HINT and "Lease" in entry.hint:
+                    timeline.add(log.name, hint_of(log.name, entry))
+
+
+def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
+    """Add the holders of one Lease, each from its first renewal to its last."""
+    lease = _short(tenures[0].lease)
+    for previous, tenure in pairwise([None, *[each for each in tenures if each.holder]]):
+        assert tenure is not None
+        name, first = _lane(tenure.holder, lease), tenure.first
+        what = f"{name} holds Lease {lease}"
+        if previous is not None:
+            gap = f"{lasting(max(0.0, first.time - previous.last.time))} without a renewal"
+            timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
+            what = f"{name} acquires Lease {lease} from {_lane(previous.holder, lease)}, after {gap}"
+        timeline.add(name, Band(first.time, tenure.last.time, "leader", f"Lease {lease}", place(first.place)))
+        timeline.add(name, Mark(first.time, Weight.LEADER if previous else Weight.HINT, what, place(first.place)))
+
+
+def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
+    """Mark the writes of a former leader. The first one gets a sentence, with their number."""
+    lease, lines = _short(unfenced.lease), sorted(unfenced.writes)
+    name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
+    began = [each.first.time for each in tenures if each.holder == unfenced.holder and each.first.time <= lines[0].time]
+    holder = _lane(unfenced.holder, lease)
+    when = (
+        f", {lasting(lines[0].time - max(began))} after {holder} has acquired Lease {lease}"
+        if began
+        else f" without Lease {lease}"
+    )
+    count = f" ({unfenced.count:,} such writes)" * (unfenced.count > 1)
+    for line in lines:
+        is_first = line is lines[0]
+        what = f"{name} {unfenced.writes[line]}" + (when + count if is_first else f" without Lease {lease}")
+        timeline.add(name, Mark(line.time, Weight.WRONG if is_first else Weight.UNFENCED, what, place(line.place)))
+
+
+def _short(lease: str) -> str:
+    return lease.removeprefix("kube-system/")
+
+
+def _lane(holder: str, lease: str) -> str:
+    """Components call themselves HOST_UUID, with a new uuid at each start."""
+    return f"{lease.rpartition('/')[2]} on {_UUID.sub('', holder)}" if _UUID.search(holder) else holder

@@ -1,0 +1,119 @@
+"""The lanes of a Raft cluster: its leaders, the gaps between them, and what its members have logged about the cause."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from itertools import pairwise
+from math import inf
+
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.raft import Witness, witnesses
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Timeline, Weight, lasting
+
+LATE_S = 1.5
+"""A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
+
+Entries = Sequence[tuple[str, Entry]]
+
+
+def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
+    """The mark of a line."""
+    return Mark(entry.time, weight, what, (entry.log.path, entry.line))
+
+
+def hint_of(name: str, entry: Entry) -> Mark:
+    """A line that hints at a cause, with those like it."""
+    details = [re.sub(r"(\.\d)\d+", r"\1", entry.other), f"{entry.count} times" * (entry.count > 1)]
+    return mark_of(entry, Weight.HINT, f"{name} {entry.hint}" + f" ({', '.join(filter(None, details))})" * any(details))
+
+
+def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
+    """Add the lanes of a cluster's members, and one for the times without a leader."""
+    entries = cluster.entries()
+    for member in sorted(cluster.members, key=cluster.name):
+        _draw_member(cluster, member, timeline)
+    elected: dict[tuple[int, str], Witness] = {}
+    for witness in witnesses(cluster):
+        elected.setdefault((witness.term, witness.leader), witness)
+    places = {entry: index for index, (_, entry) in enumerate(entries)}
+    previous = None
+    for witness, next_ in pairwise([*elected.values(), None]):
+        assert witness is not None
+        _draw_election(cluster, previous, witness, entries[: places[witness.entry]], timeline)
+        _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
+        previous = witness
+
+
+def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
+    name, has_stopped = cluster.name(member), None
+    for process in cluster.members[member]:
+        for entry in process.entries:
+            if entry.kind is Kind.START and has_stopped is not None:
+                how = (
+                    ""
+                    if has_stopped or not process.is_etcd
+                    else " without having logged a shutdown: it has crashed or was killed"
+                )
+                timeline.add(name, mark_of(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts{how}"))
+            elif entry.kind is Kind.START:
+                timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} starts"))
+            elif entry.kind is Kind.STOPS:
+                timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} is shut down"))
+            elif entry.kind is Kind.NO_QUORUM:
+                timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} steps down: it cannot reach a quorum"))
+            elif entry.kind is Kind.UNREACHABLE:
+                timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} loses its connection to {cluster.name(entry.other)}"))
+            elif entry.kind is Kind.HINT:
+                timeline.add(name, hint_of(name, entry))
+        has_stopped = any(each.kind is Kind.STOPS for each in process.entries)
+
+
+def _draw_election(cluster: Cluster, previous: Witness | None, witness: Witness, before: Entries, timeline: Timeline) -> None:
+    name, what = cluster.name(witness.leader), f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
+    lost = _last_loss(previous, witness, before) if previous is not None else None
+    if previous is not None and previous.leader != witness.leader:
+        what += f" in place of {cluster.name(previous.leader)}"
+    if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
+        gap = f"at least {lasting(seconds)} without a leader"
+        timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
+        what += f", after {gap}"
+    timeline.add(name, mark_of(witness.entry, Weight.LEADER, what))
+
+
+def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | None:
+    """The line from which on no member of these logs had a leader. The outage has begun earlier, when the leader failed."""
+    losses: dict[str, Entry] = {}
+    for member, entry in reversed(before):
+        if entry.time < previous.entry.time:
+            break
+        if entry.kind is Kind.LOSES:
+            losses.setdefault(member, entry)
+        elif (entry.kind, entry.other) == (Kind.ENTERS, "candidate"):
+            losses[member] = entry
+    is_telling = witness.leader in losses or previous.leader in losses or len(losses) == len({each for each, _ in before}) - 2 > 0
+    return max(losses.values(), key=lambda each: each.time) if is_telling else None
+
+
+def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after: Entries, timeline: Timeline) -> None:
+    name, begin, place = cluster.name(witness.leader), witness.entry.time, (witness.entry.log.path, witness.entry.line)
+    own = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
+    end = min(own.time if own else inf, next_.entry.time if next_ else inf)
+    if next_ is not None and (own is None or own.kind is Kind.START):
+        # A leader that was killed logs nothing, but its peers notice the broken connections.
+        noticed = [entry for _, entry in after if (entry.kind, entry.other) == (Kind.UNREACHABLE, witness.leader)]
+        if noticed := [each for each in noticed if begin < each.time < end]:
+            end = noticed[0].time
+            timeline.add(name, mark_of(noticed[0], Weight.FAULT, f"{name}, the leader, becomes unreachable"))
+    elif next_ is not None and own is not None and own.time - next_.entry.time > LATE_S:
+        late = f"{lasting(own.time - next_.entry.time)} after {cluster.name(next_.leader)} was elected"
+        timeline.add(name, Band(end, own.time, "former", f"believes to lead term {witness.term}", (own.log.path, own.line)))
+        timeline.add(name, mark_of(own, Weight.LEADER, f"{name} steps down only {late}: it was paused or partitioned"))
+    timeline.add(name, Band(begin, end, "leader", f"term {witness.term}", place))
+
+
+def _ends_term(entry: Entry, witness: Witness) -> bool:
+    is_follower = entry.kind in (Kind.ROLE, Kind.ENTERS) and entry.other == "follower"
+    return entry.kind in (Kind.START, Kind.STOPS) or (is_follower and (entry.term is None or entry.term >= witness.term))

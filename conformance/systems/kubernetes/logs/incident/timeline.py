@@ -1,0 +1,93 @@
+"""Collects bands and marks in lanes, and chooses the marks that the terminal prints."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from enum import IntEnum
+from math import isfinite
+from typing import Any, NamedTuple
+
+SENTENCES = 20
+IN_A_LANE = 1000
+"""So many bands, and so many marks, are kept of one lane: the latest."""
+
+Place = tuple[str, int]
+"""A file and a line."""
+
+
+class Weight(IntEnum):
+    """How much a mark matters. The last two get no sentence; UNFENCED are the further writes of a former leader."""
+
+    WRONG = 0
+    LEADER = 1
+    FAULT = 2
+    HINT = 3
+    DRAWN = 4
+    UNFENCED = 5
+
+
+class Mark(NamedTuple):
+    """Something that has happened at one time. `what` is a sentence."""
+
+    time: float
+    weight: Weight
+    what: str
+    place: Place
+
+
+class Band(NamedTuple):
+    """A `kind` of period: "leader", "former" for one that believes to lead after its successor was elected, or "gap".
+
+    Its `end` is infinite if no log has one.
+    """
+
+    begin: float
+    end: float
+    kind: str
+    what: str
+    place: Place
+
+
+class Timeline:
+    """Lanes have the names of components, clusters and Leases."""
+
+    def __init__(self) -> None:
+        self._lanes: dict[str, list[Mark | Band]] = defaultdict(list)
+
+    def add(self, lane: str, item: Mark | Band) -> None:
+        """Add something to a lane."""
+        self._lanes[lane].append(item)
+
+    def as_json(self) -> dict[str, Any]:
+        """The field `incident` of a result."""
+        lanes, marks = [], []
+        times = [each.time if isinstance(each, Mark) else each.end for items in self._lanes.values() for each in items]
+        last = max(filter(isfinite, times), default=0.0)
+        for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0].startswith("no "), lane[0])):
+            own = sorted(each for each in items if isinstance(each, Mark))
+            bands = sorted(each._replace(end=min(each.end, max(last, each.begin))) for each in items if isinstance(each, Band))
+            marks += own
+            lanes.append({"name": name, "bands": [*map(_json, bands[-IN_A_LANE:])], "marks": [*map(_json, own[-IN_A_LANE:])]})
+        told = [each for each in marks if each.weight < Weight.DRAWN]
+        return {"lanes": lanes, "sentences": [*map(_json, _chosen(told))], "omitted": max(0, len(told) - SENTENCES)}
+
+
+def _chosen(marks: list[Mark]) -> list[Mark]:
+    """The weightiest marks. Among equal ones, those next to the first wrong thing, or else the latest."""
+    wrong = [each.time for each in marks if each.weight is Weight.WRONG]
+    centre = min(wrong, default=max((each.time for each in marks), default=0.0))
+    chosen = sorted(marks, key=lambda each: (each.weight, abs(each.time - centre)))[:SENTENCES]
+    return sorted(chosen, key=lambda each: (each.time, -each.weight))  # within a whole second, a cause comes first
+
+
+def _json(item: Mark | Band) -> dict[str, Any]:
+    fields = item._asdict()
+    fields["file"], fields["line"] = fields.pop("place")
+    if isinstance(item, Mark):
+        fields["kind"] = fields.pop("weight").name.lower()
+    return fields
+
+
+def lasting(seconds: float) -> str:
+    """A duration in a sentence."""
+    return f"{seconds:.2f} s" if seconds < 1 else f"{seconds:.1f} s" if seconds < 600 else f"{seconds / 60:,.0f} min"

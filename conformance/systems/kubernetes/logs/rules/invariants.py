@@ -1,0 +1,92 @@
+"""Users' invariants, on every state of the objects that they read."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.logs.facts import Listing
+from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import resource_named
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Kind
+
+
+class UsersInvariant(Rule):
+    """A state is known only while recorded watches have all objects of its kinds. Other logs may lack an object or its deletion.
+
+    An invariant that is about each object by itself needs no state, only the versions of that object.
+    """
+
+    def __init__(self, invariant: Invariant, shared: Shared) -> None:
+        super().__init__(shared)
+        self._invariant = invariant.resolved([*KINDS, *_custom_kinds(invariant.names)])
+        self._objects: dict[str, dict[Life, Any]] = {_resource(kind): {} for kind in self._invariant.kinds}
+        self._is_about_each = invariant.is_about_each and not invariant.is_eventual
+        self._last: tuple[int, int, str] | None = None
+        self._is_true = True
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        life = version.life
+        if life.resource not in self._objects:
+            return
+        if version.exists and version.object is not None:
+            content = msgspec.json.decode(version.fullest.content)
+            if self._is_about_each:
+                self._evaluate(version.at, version.place, version.what, [content])
+                return
+            self._objects[life.resource][life] = content
+        elif not version.exists:
+            self.retired(life)
+        if not self._is_about_each:
+            self._evaluate(version.at, version.place, f"the change of {version.what}")
+
+    def retired(self, life: Life) -> None:
+        self._objects.get(life.resource, {}).pop(life, None)
+
+    def listed(self, listing: Listing) -> None:
+        if listing.resource in self._objects and not self._is_about_each:
+            self._evaluate(listing.at, listing.place, f"the list of {listing.resource}")
+
+    def end(self) -> None:
+        if self._invariant.is_eventual and self._last is not None:
+            self.checked(self._invariant.name)
+            if not self._holds():
+                self.findings.obstacles[self._invariant.name] = f"{self._invariant.name} is still false where the logs end"
+
+    def _evaluate(self, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
+        name, coverage = self._invariant.name, self.history.coverage
+        is_known = only is not None or all(self.history.knows_all(each, at, at) for each in self._objects)
+        if not is_known and all(coverage.has_all(each) for each in self._objects):
+            return  # the watches have not begun yet, or have ended
+        self._last = at, place, what
+        if self._invariant.is_eventual:
+            return
+        self.checked(name)
+        was_true, self._is_true = self._is_true, self._holds(only)
+        if self._is_true or not (was_true or only):
+            return
+        if is_known:
+            self.violated(
+                name, f"the invariant is false {'for' if only else 'after'} {what} at resourceVersion {at}", (place, what)
+            )
+        else:
+            why = f"{name} is false at resourceVersion {at} for the objects in these logs; only a recorded watch has all of them"
+            self.findings.obstacles.setdefault(name, why)
+
+    def _holds(self, only: Sequence[Any] | None = None) -> bool:
+        return self._invariant.holds(lambda kind: only or [*self._objects[_resource(kind)].values()])
+
+
+def _resource(kind: Kind) -> str:
+    return resource_named(kind.plural, kind.group)
+
+
+def _custom_kinds(names: Sequence[str]) -> list[Kind]:
+    """Logs have no definitions, so a custom resource is named as PLURAL.GROUP."""
+    parts = [name.lower().partition(".") for name in names]
+    return [Kind(group, "v1", plural, plural) for plural, _, group in parts if resource_named(plural, group) != plural]

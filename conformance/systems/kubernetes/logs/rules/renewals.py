@@ -1,0 +1,129 @@
+"""Two leaders, where audit logs have Leases without their bodies, as those of EKS and GKE do.
+
+An accepted update of a Lease tells who holds it, or releases it. So a write of one candidate between two updates by another
+one was made without the Lease.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import partial
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.processes import Role
+from kubeproof.conformance.systems.kubernetes.logs.properties import always
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID, UNGUARDED, Candidates
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure, writing
+
+LONGEST_PAUSE_S = 60.0
+"""Between two updates that are further apart, another process may have held the Lease through a server whose log is missing."""
+
+
+@dataclass(slots=True)
+class _Updates:
+    """Consecutive updates of a Lease by one process. `since` is the version that the first one has made, or 0 if unknown."""
+
+    identity: str
+    first: Request
+    last: Request
+    since: int = 0
+
+
+class Renewals(Candidates):
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._updates: dict[str, list[_Updates]] = defaultdict(list)
+        self._reported: set[tuple[str, int]] = set()
+
+    @property
+    def applies(self) -> bool:
+        return bool(self.processes.without_bodies)
+
+    def renewed(self, renewals: Iterable[Outcome]) -> None:
+        """Take the accepted updates of all Leases, in the order of their ends."""
+        for renewal in renewals:
+            if renewal.name not in self.processes.without_bodies:
+                continue
+            request, updates = renewal.request, self._updates[renewal.name]
+            identity = self.processes.identity(request.actor)
+            if updates and updates[-1].identity == identity and request.ended - updates[-1].last.ended < LONGEST_PAUSE_S:
+                if updates[-1].last is updates[-1].first and request.expected > updates[-1].first.expected:
+                    updates[-1].since = request.expected
+                updates[-1].last = request
+            else:
+                updates.append(_Updates(identity, request, request))
+        for lease, updates in self._updates.items():
+            for each in updates:
+                lines = [Line(request.ended, request.place) for request in (each.first, each.last)]
+                self.tenures.append(Tenure(lease, self._name(each), *lines))
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        if version.write is not None and version.life.resource not in UNGUARDED:
+            self._check(version.write, version.life.resource, version.life.name)
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        if outcome.result in facts.SUCCESSES and outcome.resource not in UNGUARDED:
+            self._check(outcome.request, outcome.resource, outcome.name, outcome.subresource)
+
+    def _check(self, write: Request, resource: str, name: str, subresource: str = "") -> None:
+        roles = self.processes.roles(write.actor)
+        held = [self._held_by_another(role, write) for role in roles]
+        if not held or not all(held) or (updates := held[0]) is None:
+            return
+        lease, holder, actor = roles[0].lease, self._name(updates), self.processes.actors[write.actor]
+        what = f"binds pod {name}" if subresource == "binding" else writing(write.verb, described(resource, name))
+        self.note_unfenced(write, what, lease, holder, updates.first.place)
+        is_ordered = _is_among(write, updates)
+        if (key := (actor.process, updates.first.place)) in self._reported:
+            return
+        # A violation that rests on times may be withdrawn when clocks turn out to differ, so it must hide no other.
+        if is_ordered:
+            self._reported.add(key)
+        self.violated(
+            ID,
+            f"{actor} {what} while {holder} renews Lease {lease}",
+            (updates.first.place, f"{holder} updates the Lease at {time_text(updates.first.ended)}"),
+            (updates.last.place, f"only {holder} updates it up to {time_text(updates.last.ended)}"),
+            (write.place, f"{actor} {what} at {time_text(write.ended)}"),
+            is_certain=always if is_ordered else partial(self.clocks.precedes, updates.first, write, is_trusting=True),
+        )
+
+    def _held_by_another(self, role: Role, write: Request) -> _Updates | None:
+        all_ = self._updates.get(role.lease, [])
+        index = bisect_right(all_, write.ended, key=lambda each: each.first.ended) - 1
+        if index < 0:
+            return None
+        updates = all_[index]
+        if updates.identity in role.identities:
+            self.note_holder(role)
+            return None
+        if _is_among(write, updates):
+            return updates
+        # By the clock of another server, the process may already have taken the Lease back.
+        is_next = any(
+            each.identity in role.identities and not self.clocks.precedes(write, each.first, is_trusting=True)
+            for each in all_[index + 1 : index + 2]
+        )
+        if is_next or not self.clocks.precedes(updates.first, write, is_trusting=True):
+            return None
+        if write.ended <= updates.last.ended:
+            return updates
+        why = f"{self.processes.actors[write.actor]} writes after the last logged update of Lease {role.lease} by another process"
+        self.findings.obstacles.setdefault(ID, why)
+        return None
+
+    def _name(self, updates: _Updates) -> str:
+        return self.processes.actors[updates.first.actor].process
+
+
+def _is_among(write: Request, updates: _Updates) -> bool:
+    """Whether the versions, which need no clock, put a write between the first and the last of some updates."""
+    return write.is_new and 0 < updates.since < write.at < updates.last.expected

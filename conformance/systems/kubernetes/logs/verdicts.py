@@ -1,0 +1,150 @@
+"""Makes one result of what the rules have found in audit logs and watches, and of what ordinary logs prove."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
+from kubeproof.conformance.systems.kubernetes.logs.components import raft
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
+from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
+from kubeproof.conformance.systems.kubernetes.logs.incident import leases, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight
+from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
+from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules
+from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, Finding, Property
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.sources import Sources
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure
+
+NEEDS = {
+    raft.ELECTION_SAFETY: "no elections in the logs of two members",
+    raft.MONOTONE_TERM: "no two terms in the log of an etcd member",
+    raft.ONE_VOTE: "no votes in the log of an etcd member",
+}
+NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
+NO_TIMES = "the lines have no times: save them with kubectl logs --timestamps, or journalctl -o short-iso"
+ONLY_EVENTS = "Events name new leaders, but not the ends of former ones: add the audit log, or the logs of the components"
+
+
+def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
+    """The verdicts, and the incident."""
+    tenures: dict[str, list[Tenure]] = defaultdict(list)
+    for tenure in judge.shared.tenures:
+        tenures[tenure.lease].append(tenure)
+    timeline, found = Timeline(), _of_history(judge, files)
+    if components.count:
+        found = _with_components(found, judge, components, tenures, timeline)
+    elif components.undated and not files.events:
+        found = Judged(components.undated, {}, not_judged=dict.fromkeys((*NEEDS, ONE_LEADER), NO_TIMES))
+    for same in tenures.values():
+        leases.draw_tenures(same, timeline, files.place)
+    for unfenced in judge.shared.unfenced.values() if judge.findings.found[ONE_LEADER] else ():
+        leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.place)
+    leaders = [
+        {"lease": each.lease, "holder": each.holder or None, "from": time_text(each.first.time)} for each in judge.shared.tenures
+    ]
+    with_bodies = [resource for resource, latest in judge.history.latest.items() if any(each.write for each in latest.values())]
+    rules = missing_rules(found.not_judged, with_bodies) if files.have_audit_log else {}
+    return found._replace(
+        violations=[each._replace(advice=advice_on(each.property)) for each in found.violations],
+        details={"leaders": leaders, "incident": timeline.as_json(), "audit_rules": rules},
+    )
+
+
+def with_invariants(found: Judged, judge: Judge, files: Sources, names: Sequence[str]) -> Judged:
+    """Add the verdicts on users' invariants. One that could not be checked is `unknown`, since the user has asked for it."""
+    findings, verdicts, violations, remarks = judge.findings, {}, [], [found.remark]
+    for name in names:
+        violations += [_violation(Property(name, "", ""), each, files) for each in findings.found[name]]
+        is_decided = name in findings.checked and name not in findings.obstacles
+        verdicts[name] = Verdict.VIOLATED if findings.found[name] else Verdict.HOLDS if is_decided else Verdict.UNKNOWN
+        remarks += [f"the logs have no objects that {name} reads"] * (name not in findings.checked)
+    if Verdict.HOLDS in verdicts.values() and not judge.history.coverage.names:
+        remarks.append("without a recorded watch, invariants are checked only for the objects that the logs have")
+    return found._replace(
+        properties={**found.properties, **verdicts},
+        violations=[*found.violations, *violations],
+        remark="; ".join(filter(None, remarks)),
+    )
+
+
+def _of_history(judge: Judge, files: Sources) -> Judged:
+    if not files.events:
+        return Judged(0, {}, remark="; ".join(files.remarks))
+    found = judge.findings.found
+    not_judged = {each.id: why for each in PROPERTIES if (why := _why_not_checked(each, judge))}
+    if {resource for resource, latest in judge.history.latest.items() if latest} == {
+        EVENTS
+    } and not judge.history.coverage.is_total:
+        not_judged = {each.id: ONLY_EVENTS for each in PROPERTIES if not found[each.id]}
+    checked = [each for each in PROPERTIES if each.id not in not_judged]
+    verdicts = {each.id: Verdict.VIOLATED if found[each.id] else Verdict.HOLDS for each in checked}
+    violations = [_violation(each, finding, files) for each in checked for finding in found[each.id]]
+    remark = "; ".join([*files.remarks, *_limits_of(judge)])
+    return Judged(files.events, verdicts, violations, remark=remark, not_judged=not_judged)
+
+
+def _with_components(
+    found: Judged, judge: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
+) -> Judged:
+    logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
+    outcomes, needs = raft.Outcomes(), dict[str, str]()
+    for cluster in clusters_in(logs):
+        needs |= NEEDS
+        raft.check_cluster(cluster, outcomes)
+        terms.draw_cluster(cluster, timeline)
+    for entry, violation in outcomes.violations:
+        timeline.add("violations", terms.mark_of(entry, Weight.WRONG, violation.reason))
+    for lease, beliefs in beliefs_in(logs).items():
+        needs[ONE_LEADER] = NO_HANDOVER
+        audited = tenures.get(lease, ())
+        leases.draw_beliefs(beliefs, timeline, is_audited=bool(audited))
+        # Where audit logs tell whether two processes have written, what these have believed is no violation.
+        known = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
+        check_lease(beliefs, outcomes, known)
+    leases.draw_hints(logs, timeline)
+    violations = [*[each for _, each in outcomes.violations], *found.violations]
+    violated = dict.fromkeys((each.property for each in violations), Verdict.VIOLATED)
+    obstacles = {id_: why for id_, why in (judge.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
+    held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
+    lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in held | violated}
+    undated = f"lines without a time are left out ({components.undated:,})" * bool(components.undated)
+    remark = "; ".join(
+        filter(None, (found.remark, *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles], undated))
+    )
+    return Judged(found.events + components.count, held | violated, violations, remark=remark, not_judged=lacking)
+
+
+def _why_not_checked(property_: Property, judge: Judge) -> str:
+    findings = judge.findings
+    if property_.needs_order and judge.history.went_back_at is not None:
+        return "resourceVersions were given out twice"
+    if findings.found[property_.id]:
+        return ""
+    return findings.obstacles.get(property_.id) or ("" if property_.id in findings.checked else f"no {property_.needs}")
+
+
+def _limits_of(judge: Judge) -> Iterator[str]:
+    """What has weakened the checks."""
+    obstacles = [why for id_, why in judge.findings.obstacles.items() if not judge.findings.found[id_]]
+    yield from dict.fromkeys(obstacles if judge.history.went_back_at is None else ())
+    if (shown := judge.history.clocks.shown_s) >= 1:
+        yield f"clocks differ by at least {shown:,.1f} s, so times within {shown + CLOCKS_DIFFER_S:,.1f} s prove nothing"
+    if late := judge.history.too_late:
+        yield f"{late:,} responses took longer than {REMEMBERED:,} changes and were not compared with the history"
+
+
+def _violation(property_: Property, finding: Finding, files: Sources) -> Violation:
+    """The line that completes the violation comes first, then those that explain it."""
+    *earlier, last = [Evidence(*files.place(place), what) for place, what in finding.evidence]
+    reason = finding.reason if files.are_several else f"line {last.line}: {finding.reason}"
+    guard = dict(zip(("spec", "action", "guard"), property_.guard, strict=True)) if property_.guard else {}
+    return Violation(property_.id, reason, [last, *earlier], guard)
