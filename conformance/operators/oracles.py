@@ -125,7 +125,7 @@ class Oracles(NamedTuple):
                     f"{name} is {what} {_times(run.counts[what, name])}, without the fault {_times(usual.get((what, name), 0))}"
                     for name in names
                 ]
-                yield Finding.of(property_, names, _some(texts))
+                yield Finding.of(property_, map(_without_namespace, names), _some(texts))
             explained = explained | {*extra}  # what is created once more is also deleted once more
 
 
@@ -177,10 +177,16 @@ def _effect(difference: Difference) -> str:
 def _signature(difference: Difference) -> str:
     """What accepting a group accepts: this field with this word, or with any value that is no word, such as a number."""
     name, path, expected, got, original = difference
+    name = _without_namespace(name)
     if not path:
         return f"{name} {'more' if int(got or 0) > int(expected or 0) else 'fewer'}"
     is_word = got is None or (not name.startswith("Secret ") and re.fullmatch(r"[A-Z][a-z]+([A-Z][a-z]+)*|[a-z]{1,7}", str(got)))
     return f"{name} {shown(path)} {got if is_word else original}"
+
+
+def _without_namespace(name: str) -> str:
+    """Which of the copies of an object in several namespaces is wrong depends on the fault."""
+    return re.sub(r" [^ /]+/", " ", name, count=1)
 
 
 def _target(step: Step) -> tuple[object, ...]:

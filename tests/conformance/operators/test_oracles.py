@@ -314,6 +314,18 @@ def test_a_denied_request_belongs_to_the_simplest_test_that_has_it() -> None:
     assert [each.effect for each in oracles.check(test, {})[0]] == ["RBAC denies the operator to update deployments.apps/scale"]
 
 
+def test_copies_in_several_namespaces_are_one_effect() -> None:
+    def story(lost: str) -> Story:
+        def copies(it: History, is_test: bool) -> None:
+            for namespace in "xy":
+                value = it.put("ConfigMap", namespace, data={"k": "Old" if is_test and namespace in lost else "New"})
+                value["metadata"] |= {"name": "settings", "namespace": namespace}
+
+        return copies
+
+    assert len({findings(story(lost))[0].id for lost in ("x", "y", "xy")}) == 1
+
+
 def test_ids_are_stored_in_plans_and_never_change() -> None:
     assert [findings(story)[0].id for story in (one_more_random_name, a_third_word, replaced)] == [
         "same_state-563676",

@@ -1,0 +1,58 @@
+"""Whole campaigns with a real process: each planted bug is found, and the operator without it holds."""
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+import kubeproof
+
+psutil = pytest.importorskip("psutil")
+widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
+slow = pytest.mark.slow
+
+
+@pytest.fixture
+def plan(tmp_path: Path) -> Path:
+    steps = [{step.verb: step.value} for step in (widgets.CREATE, widgets.DELETE)]
+    (tmp_path / "plan.yaml").write_text(json.dumps({"setup": [widgets.DEFINITION], "nodes": 1, "steps": steps}))
+    return tmp_path / "plan.yaml"
+
+
+@pytest.mark.parametrize(
+    ("bug", "only", "effect"),
+    [
+        ("first-only", "^kill-after 1.*1$", "after step 1, ConfigMap a-2 is missing"),
+        ("none", "^kill-after 1.*1$", None),
+        pytest.param("invents", "^lose-response 1", "after step 1, there are 3 of ConfigMap a-*, not 2", marks=slow),
+        pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=slow),
+        pytest.param("panics", "^reject 1", "exit", marks=slow),
+        pytest.param("elect", None, None, marks=slow),
+    ],
+)
+def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None) -> None:
+    result = kubeproof.operator(plan, [*widgets.COMMAND, bug], only=only, patience_s=0.5)
+    assert result.verdict == ("violated" if effect else "holds"), result
+    assert [effect in each.effect for each in result.groups if effect] == [True] * bool(effect), result
+
+
+@pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=slow), signal.SIGKILL])
+def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
+    command = [sys.executable, "-m", "kubeproof", "operator", plan, "--patience", "600", "--jobs", "2", "--", *widgets.COMMAND]
+    with subprocess.Popen(command, cwd=plan.parent, stderr=subprocess.DEVNULL) as process:
+        root, end = psutil.Process(process.pid), time.monotonic() + 120
+        try:
+            while len([each for each in root.children() if each.children()[1:]]) < 2:  # workers with a guard and an operator
+                assert time.monotonic() < end
+                time.sleep(0.1)
+            descendants = root.children(recursive=True)
+        finally:
+            process.send_signal(number)
+    _, alive = psutil.wait_procs(descendants, timeout=30)
+    assert [each for each in alive if each.status() != psutil.STATUS_ZOMBIE] == []
