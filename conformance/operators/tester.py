@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import tempfile
 from collections.abc import Mapping, Sequence
 from functools import partial
 from multiprocessing import parent_process
@@ -63,7 +64,13 @@ class Tester:
 
         if self._harness is None:
             _end_with_parent()
-            self._harness = Harness(self.operator)
+            # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
+            # private, and must outlast the task.
+            of_task, tempfile.tempdir = tempfile.tempdir, None
+            try:
+                self._harness = Harness(self.operator)
+            finally:
+                tempfile.tempdir = of_task
         harness = self._harness
         judge = _Judge(self, task, harness.objects)
         record = harness.run(task.test, judge)

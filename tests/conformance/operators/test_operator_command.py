@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import pickle
 import signal
 import subprocess
 import sys
@@ -12,6 +13,12 @@ from pathlib import Path
 import pytest
 
 import kubeproof
+from kubeproof.conformance.operators import tester
+from kubeproof.conformance.operators.harness.inputs import OperatorTest
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.run.unfinished import program_digest
+from kubeproof.conformance.workers import cluster
+from kubeproof.conformance.workers.processes import Processes
 
 psutil = pytest.importorskip("psutil")
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
@@ -30,7 +37,7 @@ def plan(tmp_path: Path) -> Path:
     [
         ("first-only", "^kill-after 1.*1$", "after step 1, ConfigMap a-2 is missing"),
         ("none", "^kill-after 1.*1$", None),
-        pytest.param("invents", "^lose-response 1", "after step 1, there are 3 of ConfigMap a-*, not 2", marks=slow),
+        pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=slow),
         pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=slow),
         pytest.param("panics", "^reject 1", "exit", marks=slow),
         pytest.param("elect", None, None, marks=slow),
@@ -56,3 +63,11 @@ def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
             process.send_signal(number)
     _, alive = psutil.wait_procs(descendants, timeout=30)
     assert [each for each in alive if each.status() != psutil.STATUS_ZOMBIE] == []
+
+
+def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
+    work = pickle.loads(pickle.dumps(tester.Tester(widgets.operator(nodes=1), (), frozenset(), has_pairs=False)))
+    actor = cluster._Serving(work, cluster.Place(str(tmp_path), str(tmp_path), program_digest(cluster.SOURCES)))
+    task = tester.Task(OperatorTest(patience_s=0.1), Reference(""), last=0)
+    results = [*Processes(1).over(actor.do, [task, task], lambda: None)]
+    assert [(outcome.record.ending.step, files) for outcome, files in results] == [(0, {})] * 2
