@@ -87,7 +87,8 @@ class Judge:
         statuses = enumerate(world.budgets.statuses(state))
         budgets = {number: each.desired for number, each in statuses if healthy[number] >= max(1, each.desired)}
         covered = Counter([number for template, _ in pods for number in template.budgets])
-        promised, single = [], []
+        promised: list[int] = []
+        single: list[int] = []
         for number in range(len(group.services)):
             # What a Service selects in the new version must not take away what it has in the deployed one.
             own = [each for each in pods if number in (each[0].former_services if stage.versions else each[0].services)]

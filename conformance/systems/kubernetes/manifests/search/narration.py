@@ -150,7 +150,7 @@ class Narration:
                 runs[-1].append(change)
             else:
                 runs.append([change])
-        rank = {node: index for index, node in enumerate(self._order)}
+        rank: dict[object, int] = {node: index for index, node in enumerate(self._order)}
         return [
             each for run in runs for each in sorted(run, key=lambda one: rank.get(one.target, -1) if _is_creation(one) else 0)
         ]

@@ -59,7 +59,7 @@ class Reconciling:
         self._world, self._controllers, self._templates = world, world.controllers, world.templates
         self._kinds = [each.ref.kind for each in world.group.workloads]
         self._of_daemon_set, self._of_rollout = Memo(self._daemon_plan), Memo(self._rollout_plans)
-        self._uids = Memo(lambda pod: (self._templates.of(pod).owner or {})["metadata"]["uid"])
+        self._uids: Memo[int, str] = Memo(lambda pod: (self._templates.of(pod).owner or {})["metadata"]["uid"])
 
     def reconciles(self, state: State, pods: Pods) -> Iterator[Reconcile]:
         """Each reconcile that would change something."""
@@ -154,15 +154,15 @@ class Reconciling:
                 of_pods.append(creation(world, operation))
                 creates = True
             changes.append(of_pods[-1])
-        if not changes or (creates and self._piles_up(state, reconcile.pods)):
+        if not changes or (creates and self._piles_up(state)):
             return None
         after = world.hosts.changed(state, of_pods) if of_pods else state
         if objects is not state.workloads[workload]:
             after = after._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
         return Move(reconcile.plan.actor, tuple(changes), after)
 
-    def _piles_up(self, state: State, pods: Pods) -> bool:
-        world = self._world
+    def _piles_up(self, state: State) -> bool:
+        world, pods = self._world, self._world.hosts.pods(state)
         if len(pods) <= world.terminating_max:
             return False
         ending = [place for pod, place in pods if TERMINATING <= pod & PHASE < COMPLETED]

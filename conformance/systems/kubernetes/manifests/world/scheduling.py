@@ -168,10 +168,10 @@ class Scheduling:
         self._crowding.require_depth(numbers)
         pod, snapshot = self._situation(question, numbers)
         decision = schedule(self._profile, pod, snapshot)
-        spots = {name: spot for name, *spot in zip(self._topology.names, self._topology.block_of, question.seen, strict=True)}
+        spots = dict(zip(self._topology.names, zip(self._topology.block_of, question.seen, strict=True), strict=True))
         if decision.node:
             nodes, is_certain = self._crowding.choices(pod, decision)
-            return Outlook({tuple(spots[each.name]): self._binding(question.pod, snapshot, each) for each in nodes}, is_certain)
+            return Outlook({spots[each.name]: self._binding(question.pod, snapshot, each) for each in nodes}, is_certain)
         preemptions = [*self._preemptions(pod, snapshot, decision, question, numbers)]
         self._crowding.without_node(
             pod, has_victims=bool(preemptions), lacks_only_room=lambda: bool(schedule(self._without_room, pod, snapshot).node)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 
@@ -200,7 +201,7 @@ def for_node(spec: Json, node: str) -> Json:
     return spec | {"affinity": spec["affinity"] | {"nodeAffinity": node_affinity}}
 
 
-def _selecting(selectors: list[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
+def _selecting(selectors: Sequence[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
     return tuple(
         [
             number

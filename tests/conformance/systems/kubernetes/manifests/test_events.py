@@ -83,6 +83,14 @@ def job_in_budget(fails: bool) -> list[Json]:
     return [*b.nodes(3), b.workload("web", 2), b.namespaced("Job", "migrate", template=template), limit]
 
 
+def expiring_toleration(fails: bool) -> list[Json]:
+    """A terminating pod is read by the affinity, so that such pods could pile up without end."""
+    taint = {"key": "spot", "effect": "NoExecute"}
+    toleration = taint | {"operator": "Exists"} | ({"tolerationSeconds": 60} if fails else {})
+    web = b.workload("web", 1, pod=b.apart("other") | {"tolerations": [toleration]})
+    return [b.nodes(1)[0] | {"spec": {"taints": [taint]}}, web]
+
+
 def dump(fails: bool) -> list[Json]:
     web = b.workload("web", 2)
     return [*b.nodes(3), web, b.service("web"), b.running(web, "web-a", "n0"), b.running(web, "web-b", "n0" if fails else "n1")]
@@ -109,6 +117,7 @@ def broken_pod(fails: bool) -> list[Json]:
         (victims, "rollout", "budget_kept"),
         (immediate_volumes, "install", "pods_placed"),
         (job_in_budget, "drain", "drain_ends"),
+        (expiring_toleration, "install", "comes_to_rest"),
         (dump, "node_loss", "available"),
         (load, "drain", "pods_placed"),
         (broken_pod, "drain", "drain_ends"),
