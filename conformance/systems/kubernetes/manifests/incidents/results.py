@@ -50,10 +50,11 @@ def check_manifests(
     outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     basis = {
+        "notes": _remarks(dict.fromkeys(note for each in outcomes for note in each.notes)),
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }
-    reporter = _Reporter(subject, inputs, problem, out, Adviser(problem, chosen, limits) if suggest else None)
+    reporter = _Reporter(subject, inputs, problem, out, Adviser(problem, exploration.outcomes, limits) if suggest else None)
     return [reporter.result(outcome, basis) for outcome in outcomes]
 
 
@@ -88,7 +89,6 @@ class _Reporter:
             "violations": violations,
             "suggestions": [*{each["what"]: each for found in violations for each in found["suggestions"]}.values()],
             "accepted_violations": accepted,
-            "notes": _remarks(outcome.notes),
             **basis,
         }
         seconds = outcome.seconds + time.perf_counter() - begun

@@ -7,6 +7,7 @@ two replicas get their budget, and the budget gets its spread constraint.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from heapq import heappop, heappush
@@ -28,9 +29,11 @@ REMEDIES_MAX = 3
 """A suggestion combines at most this many remedies."""
 ATTEMPTS_MAX = 10
 """The number of changes that are explored for one violation."""
-STATES_MAX = 60_000
+STATES_MAX = 20_000
 """No further change is explored after this many states. Unlike a time limit, this gives the same advice on every machine."""
-EFFORT = 400_000
+ALTERNATIVES_STATES_MAX = 600
+"""After this many states, one suggestion for each violation has to do."""
+EFFORT = 200_000
 """For each search with a change, which may have far more states than the original: a few seconds."""
 
 Changes = Mapping[Ref, Json | None]
@@ -39,12 +42,12 @@ Changes = Mapping[Ref, Json | None]
 class Adviser:
     """Finds suggestions for the violations of one problem. What it has explored for one serves the others."""
 
-    def __init__(self, problem: Problem, events: Sequence[str], limits: Limits) -> None:
+    def __init__(self, problem: Problem, outcomes: Sequence[Outcome], limits: Limits) -> None:
         self._problem, self._limits = problem, limits
         self._objects = {ref_of(value): value for value in problem.objects}
-        self._asked = tuple(events)
+        self._asked = {each.event: each for each in outcomes}
         # Who asks only for a drain must learn that a change blocks the next rollout.
-        self._events = tuple(dict.fromkeys([*events, *DEFAULT_EVENTS]))
+        self._events = tuple(dict.fromkeys([*self._asked, *DEFAULT_EVENTS]))
         self._outcomes: dict[tuple[str, tuple[Ref, ...], str], Outcome] = {}
         self._states = 0
 
@@ -54,7 +57,7 @@ class Adviser:
         try:
             for chosen in self._working(counterexample):
                 found.append(self._described(chosen, place_of))
-                if len(found) == SUGGESTIONS_MAX:
+                if len(found) == SUGGESTIONS_MAX or self._states > ALTERNATIVES_STATES_MAX:
                     break
         except LimitReached:
             is_complete = False
@@ -94,16 +97,18 @@ class Adviser:
     def _verdict(self, counterexample: Counterexample, changes: Changes) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
         group, target = counterexample.group, _identity(counterexample)
-        for event in dict.fromkeys([counterexample.event, *self._events]):
+        others = [each for each in self._events if each != counterexample.event]
+        for event in (counterexample.event, *others):
             try:
-                after = self._outcome(changes, group, event)
+                # Most changes fail in their own event. The other events share the work of one exploration.
+                after = self._outcome(changes, group, event, others if event in others else ())
             except InvalidInput:  # the API server rejects the change
                 return False
             if not after.counterexamples and Verdict.UNKNOWN not in after.properties.values():
                 if event == counterexample.event and not _is_mended(counterexample, after, changes):
                     return False
                 continue
-            before = self._outcome({}, group, event)
+            before = self._asked.get(event) or self._outcome({}, group, event)
             tolerated = {*map(_identity, before.counterexamples)} - {target}
             if new := next((each for each in after.counterexamples if _identity(each) not in tolerated), None):
                 return new
@@ -112,16 +117,19 @@ class Adviser:
                 return False
         return True
 
-    def _outcome(self, changes: Changes, group: tuple[Ref, ...], event: str) -> Outcome:
-        key = _key(changes), group, event
-        if key not in self._outcomes:
+    def _outcome(self, changes: Changes, group: tuple[Ref, ...], event: str, soon: Sequence[str] = ()) -> Outcome:
+        """Return the outcome of an event. If that needs an exploration, it also has the events that are needed `soon`."""
+        key = _key(changes)
+        if (key, group, event) not in self._outcomes:
             self._limits.check()
             if self._states > STATES_MAX:
                 raise LimitReached(f"{STATES_MAX} states")
+            events = [each for each in dict.fromkeys([event, *soon]) if (key, group, each) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._with(changes).values()))
-            [self._outcomes[key]] = explore(problem, [event], self._limits, only=group, effort=EFFORT).outcomes
-            self._states += self._outcomes[key].states
-        return self._outcomes[key]
+            for outcome in explore(problem, events, self._limits, only=group, effort=EFFORT).outcomes:
+                self._outcomes[key, group, outcome.event] = outcome
+                self._states += outcome.states
+        return self._outcomes[key, group, event]
 
     def _with(self, changes: Changes) -> dict[Ref, Json]:
         return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
@@ -130,8 +138,10 @@ class Adviser:
         """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
         drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
         documents = [*self._documents(_changes(chosen), place_of)]
+        # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
+        whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
         return {
-            "what": "; ".join(remedy.what for remedy in chosen if remedy.objects),
+            "what": "; ".join(whats.values()),
             "keeps_guarantee": not drawbacks,
             "drawback": "; ".join(drawbacks) or None,
             "patch": "---\n".join(documents),
