@@ -31,8 +31,10 @@ ATTEMPTS_MAX = 10
 """The number of changes that are explored for one violation."""
 STATES_MAX = 20_000
 """No further change is explored after this many states. Unlike a time limit, this gives the same advice on every machine."""
-ALTERNATIVES_STATES_MAX = 600
+ALTERNATIVES_STATES_MAX = 1_000
 """After this many states, one suggestion for each violation has to do."""
+STATES_PER_OBJECT = 3
+"""Each exploration first admits all objects, which in the dump of a cluster takes longer than the search."""
 EFFORT = 200_000
 """For each search with a change, which may have far more states than the original: a few seconds."""
 
@@ -56,7 +58,7 @@ class Adviser:
         found, is_complete = [], True
         try:
             for chosen in self._working(counterexample):
-                found.append(self._described(chosen, place_of))
+                found.append(self._described(counterexample, chosen, place_of))
                 if len(found) == SUGGESTIONS_MAX or self._states > ALTERNATIVES_STATES_MAX:
                     break
         except LimitReached:
@@ -77,11 +79,11 @@ class Adviser:
 
         extend((), counterexample)
         longest = REMEDIES_MAX
-        for _ in range(ATTEMPTS_MAX):
+        for attempt in range(ATTEMPTS_MAX):
             if not queue:
                 return
             chosen = heappop(queue)[2]
-            verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen))
+            verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen), is_likely=not attempt)
             if isinstance(verdict, Counterexample) and verdict.event not in self._asked:
                 # It holds in all that the user checks, so it is offered after the others, with what it costs.
                 harm = Remedy("", {}, f"in the event {verdict.event}, {verdict.violation.message}")
@@ -94,14 +96,14 @@ class Adviser:
             elif verdict and len(chosen) < longest:
                 extend(chosen, verdict)
 
-    def _verdict(self, counterexample: Counterexample, changes: Changes) -> Counterexample | bool:
+    def _verdict(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
-        group, target = counterexample.group, _identity(counterexample)
+        group, target = _affected(counterexample, changes), _identity(counterexample)
         others = [each for each in self._events if each != counterexample.event]
         for event in (counterexample.event, *others):
             try:
-                # Most changes fail in their own event. The other events share the work of one exploration.
-                after = self._outcome(changes, group, event, others if event in others else ())
+                # Events share the work of one exploration, but an unlikely change must first pass its own event.
+                after = self._outcome(changes, group, event, others if is_likely or event in others else ())
             except InvalidInput:  # the API server rejects the change
                 return False
             if not after.counterexamples and Verdict.UNKNOWN not in after.properties.values():
@@ -122,22 +124,26 @@ class Adviser:
         key = _key(changes)
         if (key, group, event) not in self._outcomes:
             self._limits.check()
-            if self._states > STATES_MAX:
+            if self._states >= STATES_MAX:
                 raise LimitReached(f"{STATES_MAX} states")
             events = [each for each in dict.fromkeys([event, *soon]) if (key, group, each) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._with(changes).values()))
             for outcome in explore(problem, events, self._limits, only=group, effort=EFFORT).outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
                 self._states += outcome.states
+            self._states += STATES_PER_OBJECT * len(problem.objects)
         return self._outcomes[key, group, event]
 
     def _with(self, changes: Changes) -> dict[Ref, Json]:
         return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
 
-    def _described(self, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Json:
+    def _described(self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Json:
         """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
         drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
-        documents = [*self._documents(_changes(chosen), place_of)]
+        changes = _changes(chosen)
+        documents = [*self._documents(changes, place_of)]
+        events = self._events if chosen[-1].objects else self._asked
+        finished = [each for each in events if not self._outcome(changes, _affected(counterexample, changes), each).reasons]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
         return {
@@ -145,7 +151,7 @@ class Adviser:
             "keeps_guarantee": not drawbacks,
             "drawback": "; ".join(drawbacks) or None,
             "patch": "---\n".join(documents),
-            "explored_with": [*(self._events if chosen[-1].objects else self._asked)],
+            "explored_with": finished,
         }
 
     def _documents(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
@@ -164,6 +170,11 @@ class Adviser:
                 comment, body = f"merge into {where}", _merge_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.
             yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
+
+
+def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ...]:
+    """Return the workloads to explore again. An empty tuple stands for all, which an object without a namespace may affect."""
+    return counterexample.group if all(ref.namespace for ref in changes) else ()
 
 
 def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
