@@ -139,9 +139,9 @@ class Scheduling:
         """A node with the pods that are bound to it."""
         return self._infos[node, self._seen[host]]
 
-    def pod_info(self, pod: int) -> PodInfo:
-        """A pod like this one that has no node yet."""
-        return self._pods[in_phase(pod & ~AWAITED, PENDING), NOWHERE, -1]
+    def pod_info(self, pod: int, place: int = NOWHERE) -> PodInfo:
+        """A pod like this one that is not bound yet. That of a DaemonSet is made for the node at `place`."""
+        return self._pods[in_phase(pod & ~AWAITED, PENDING), place, -1]
 
     def _as_seen(self, number: int) -> int:
         """The scheduler does not see whether a pod is ready."""

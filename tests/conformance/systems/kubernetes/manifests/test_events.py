@@ -143,6 +143,29 @@ def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -
     assert verdicts == ["holds", "violated"]
 
 
+def test_a_stale_successor_updates_a_second_node_of_a_daemon_set() -> None:
+    objects = [*b.nodes(3), b.workload("agent", 1, "DaemonSet"), b.budget("agent", minAvailable=2)]
+    found = [outcome(objects, event).counterexamples for event in ("rollout", "failover")]
+    assert [[each.violation.property for each in some] for some in found] == [[], ["budget_kept"]]
+
+
+def test_given_volumes_keep_pods_on_their_nodes() -> None:
+    class_ = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "local"}}
+    class_ |= {"provisioner": "kubernetes.io/no-provisioner", "volumeBindingMode": "WaitForFirstConsumer"}
+    shared = {"accessModes": ["ReadWriteOnce"], "storageClassName": "local"}
+    terms = [{"matchExpressions": [{"key": b.HOST, "operator": "In", "values": ["n1"]}]}]
+    spec = {
+        "capacity": {"storage": "1Gi"},
+        "local": {"path": "/data"},
+        "nodeAffinity": {"required": {"nodeSelectorTerms": terms}},
+    }
+    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk"}, "spec": shared | spec}
+    claims = [{"metadata": {"name": "data"}, "spec": shared | {"resources": {"requests": {"storage": "1Gi"}}}}]
+    one, two = [[*b.nodes(3), class_, volume, b.workload("db", n, "StatefulSet", volumeClaimTemplates=claims)] for n in (1, 2)]
+    cases = [(one, "rollout"), (one, "drain"), (two, "install")]
+    assert [outcome(*each).properties["pods_placed"] for each in cases] == ["holds", "violated", "violated"]
+
+
 def test_the_change_from_a_deployed_version() -> None:
     old = (*b.nodes(2, cpu=2), b.workload("web", 1, cpu=1))
     problems = [Problem((*b.nodes(2, cpu=2), b.workload("web", 1, cpu=cpu)), old) for cpu in (2, 3)]
