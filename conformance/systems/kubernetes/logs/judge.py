@@ -42,7 +42,7 @@ class Judge:
         self.context = Context(Clocks(), Streams(self._check_event), Processes(), Ordered("ended"))
         self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
-        self._rules = [rule(self.shared) for rule in (*RULES, *more_rules)]
+        self._rules = [rule(self.shared) for rule in RULES] + [rule(self.shared) for rule in more_rules]
         self._methods = cache(self._find_methods)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
         self._clocks, self._agenda = self.context.clocks, self.shared.agenda

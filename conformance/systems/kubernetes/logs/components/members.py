@@ -128,11 +128,13 @@ def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
     kept: dict[str, Process] = {}
     for process in processes:
         if earlier := kept.get(process.member):
-            known = {(each.kind, each.term, each.other): each for each in earlier.entries if each.term is not None}
+            known = {(each.kind, each.term, each.other): each for each in earlier.entries}
             copies = [
                 index
                 for index, each in enumerate(process.entries)
-                if (same := known.get((each.kind, each.term, each.other))) and abs(same.time - each.time) < 1
+                if each.term is not None
+                and (same := known.get((each.kind, each.term, each.other)))
+                and abs(same.time - each.time) < 1
                 if each.log is not same.log or each.time == same.time
             ]
             if copies:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import zip_longest
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
@@ -40,8 +40,7 @@ def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
         elected.setdefault((witness.term, witness.leader), witness)
     places = {entry: index for index, (_, entry) in enumerate(entries)}
     previous = None
-    for witness, next_ in pairwise([*elected.values(), None]):
-        assert witness is not None
+    for witness, next_ in zip_longest(elected.values(), [*elected.values()][1:]):
         _draw_election(cluster, previous, witness, entries[: places[witness.entry]], timeline)
         _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
         previous = witness
