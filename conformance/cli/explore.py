@@ -41,6 +41,7 @@ def _names() -> list[str]:
     help="Save the search in this folder, and resume it from there.",
 )
 @click.option("--refines", multiple=True, metavar="SPEC", help=f"Check each local step against {', '.join(MAPS)}. Repeatable.")
+@click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a model of your own. Repeatable.")
 @keep_steps_option
@@ -59,6 +60,7 @@ def explore(
     exact: bool,
     checkpoint: Path | None,
     refines: tuple[str, ...],
+    forbids: tuple[str, ...],
     node: str | None,
     models: tuple[str, ...],
     keep_steps: bool,
@@ -78,6 +80,7 @@ def explore(
     Examples:
       kubeproof explore --list
       kubeproof explore two-phase-commit --set managers=5
+      kubeproof explore failover --set workload=job fault=pause --forbid more_pods
       kubeproof explore raft-crash --refines raft
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
@@ -121,7 +124,7 @@ def explore(
     def judge(name: str, limits: Limits) -> Result:
         with progress_line() as show:
             how = How(threads_, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
-            how = replace(how, keeps_own_steps=keep_steps)
+            how = replace(how, keeps_own_steps=keep_steps, forbids=forbids)
             if name not in models:
                 return explore_named(name, settings, limits, how)
             with imported(name) as own:
@@ -129,9 +132,9 @@ def explore(
 
     def take_walks(name: str, limits: Limits) -> Result:
         if name not in models:
-            return walk(name, load(name, settings, node), walks or 0, seed, limits)
+            return walk(name, load(name, settings, node), walks or 0, seed, limits, forbids)
         with imported(name) as own:
-            return walk(name, own.scenario(settings=settings), walks or 0, seed, limits)
+            return walk(name, own.scenario(settings=settings), walks or 0, seed, limits, forbids)
 
     return report.judge("exploration", subjects, take_walks if walks else judge, exploration_lines, executor)
 

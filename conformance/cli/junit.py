@@ -10,6 +10,8 @@ import click
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
 from kubeproof.conformance.cli.sarif import relative
+from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.report.hazards import summary_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -39,6 +41,8 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
 
 
 def _lines(result: Result) -> list[str]:
+    if summary_of(result):
+        return exploration_lines(result)
     if result.kind == "operator":
         return operator_lines(result)
     if not event_of(result):

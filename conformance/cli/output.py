@@ -64,6 +64,8 @@ def place_of(result: Result) -> tuple[str, int]:
     own = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
     if line is None and os.path.isfile(own):
         return own, 1
+    if line is None and (at := cast(Mapping[str, int], result.details.get("at"))):
+        return str(result.details["counterexample"]), at["line"]
     file = next((item["file"] for item in evidence if item["line"] == line and item.get("file")), None)
     return str(file or result.details.get("counterexample") or result.details.get("run") or result.subject), int(str(line or 1))
 

@@ -6,11 +6,13 @@ import json
 import os
 from collections.abc import Sequence
 from importlib.metadata import version
+from itertools import starmap
 from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
+from kubeproof.conformance.report.hazards import Hazard, hazards_of, story_of_hazard
 from kubeproof.conformance.report.results import title_of
 from kubeproof.conformance.run.properties import checked, counted, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -28,12 +30,18 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     failed = [each for result in results if counted_as(result) in LEVELS for each in findings_of(result)]
     rules = [*{_rule(result): _described(result) for result in failed}.values()]
+    hazards = [(result, each) for result in results for each in hazards_of(result)]
+    rules += {each["id"]: _hazard_rule(each) for _, each in hazards}.values()
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
         {"subject": title_of(each), "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
         for each in results
     ]
-    run = {"tool": {"driver": driver}, "results": [*map(_shown, failed)], "properties": {"subjects": subjects}}
+    run = {
+        "tool": {"driver": driver},
+        "results": [*map(_shown, failed), *starmap(_hazard, hazards)],
+        "properties": {"subjects": subjects},
+    }
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
 
 
@@ -58,6 +66,24 @@ def _shown(result: Result) -> dict[str, object]:
         "level": LEVELS[counted_as(result)],
         "message": {"text": (f"{what} ({counted(result)})" if counted(result) else what) + story_of(result)},
         "locations": [{"physicalLocation": location}],
+    }
+
+
+def _hazard_rule(hazard: Hazard) -> dict[str, object]:
+    advice = f"Prevented by: {hazard['prevention'] or 'not known'}. --forbid {hazard['id']} makes it a violation."
+    texts = {"shortDescription": f"{hazard['id']} is reachable", "fullDescription": hazard["sentence"], "help": advice}
+    return {"id": f"hazard/{hazard['id']}", **{name: {"text": text} for name, text in texts.items()}}
+
+
+def _hazard(result: Result, hazard: Hazard) -> dict[str, object]:
+    """A warning at the user's scenario file, or else at the last step in the hazard's Run."""
+    path, line = place_of(result)
+    path, line = (path, line) if os.path.isfile(path) else (hazard["run"], hazard.get("line", 1))
+    return {
+        "ruleId": f"hazard/{hazard['id']}",
+        "level": "warning",
+        "message": {"text": "\n".join([f"{result.subject}: {hazard['sentence']}", *story_of_hazard(hazard)])},
+        "locations": [{"physicalLocation": {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}}],
     }
 
 

@@ -42,15 +42,16 @@ def way_to(graph: Graph, state: int) -> Way:
     chain = [state]
     while chain[-1]:
         chain.append(int(graph.stored.parents[chain[-1]]))
-    return _taken(graph.model, _states(graph, reversed(chain)))
+    return replayed(graph.model, _states(graph, reversed(chain)))
 
 
 def way_along(graph: Graph, states: list[int]) -> Way:
     """The path through these states, beginning in the first of them, replayed by the system."""
-    return _taken(graph.model, _states(graph, iter(states)), anywhere=True)
+    return replayed(graph.model, _states(graph, iter(states)), anywhere=True)
 
 
-def _taken(model: Model, states: Iterator[GlobalState], *, anywhere: bool = False) -> Way:
+def replayed(model: Model, states: Iterator[GlobalState], *, anywhere: bool = False) -> Way:
+    """The path through these states, replayed by the system. Unless it may begin `anywhere`, it begins in the first state."""
     way: Way = []
     chain = list(states)
     assert anywhere or chain[0] == first_state(model), "the explorer begins in another state than the system"

@@ -203,6 +203,13 @@ class Action(NamedTuple):
         return tuple([message for each in self.taken for message in each.step.sends if not message.synchronous])
 
 
+class Narrated(NamedTuple):
+    """A step for people: who takes it, and a sentence with all that it does."""
+
+    actor: str
+    sentence: str
+
+
 class Default(int):
     """A bound that the author of a model has not chosen. If it drops a step, the search is incomplete."""
 
@@ -228,6 +235,10 @@ class Model:
     beyond such a bound has the bound's name as a label. The result counts the steps that each bound and budget has dropped, under
     the name of the setting that raises it: `set_by` has those that differ. `validate` is called with all local steps of a
     complete search, and raises InvalidInput if they show that the model is not what its author meant.
+
+    `preventions` has the setting that prevents each observable situation, or hazard. `narrate` words each step of a path,
+    which is given as the local states before the step and its action. A model that `is_whole` is searched without the compiler
+    (whole.py).
     """
 
     system: System
@@ -251,6 +262,9 @@ class Model:
     bounds: Mapping[str, int] = field(default_factory=dict)
     set_by: Mapping[str, str] = field(default_factory=dict)
     validate: Callable[[Iterable[Transition]], None] | None = None
+    preventions: Mapping[str, str] = field(default_factory=dict)
+    narrate: Callable[[Sequence[tuple[tuple[Local, ...], Action]]], Sequence[Narrated]] | None = None
+    is_whole: bool = False
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

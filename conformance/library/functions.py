@@ -46,17 +46,18 @@ def explore(
     *,
     node: str | None = None,
     refines: Sequence[str] = (),
+    forbid: Sequence[str] = (),
     keep_steps: bool = False,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
-    **settings: int | bool,
+    **settings: int | bool | str,
 ) -> Explored:
     """Visit every state of a small system.
 
     `scenario` is the name of one that ships, a YAML file, FILE.py[:NAME], or the function that makes the model. `settings` change
     sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every local step must
     follow. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder changes. Raises
-    InvalidInput for a scenario that cannot be explored.
+    InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
     """
     from kubeproof.conformance.report.exploration import exploration_lines
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -64,7 +65,14 @@ def explore(
     from kubeproof.conformance.scenarios.own_model import imported
 
     name = _source(scenario) if callable(scenario) else os.fspath(scenario)
-    how = How(available_processors(), keeps_steps=True, refines=tuple(refines), node=node, keeps_own_steps=keep_steps)
+    how = How(
+        available_processors(),
+        keeps_steps=True,
+        refines=tuple(refines),
+        node=node,
+        keeps_own_steps=keep_steps,
+        forbids=tuple(forbid),
+    )
     texts = [f"{key}={str(value).lower()}" for key, value in settings.items()]
     limits = Limits(time_limit_s, memory_limit_mb)
     with ExitStack() as stack:

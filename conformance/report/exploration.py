@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, cast
 
+from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
 from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.properties import ENDED_EARLY
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -16,6 +17,9 @@ def exploration_lines(result: Result) -> list[str]:
     """The lines of a result. After a violation, statistics are omitted."""
     lines = lines_for_people(result)
     details = result.details
+    lines[0] += f"  {printable(summary)}" if (summary := summary_of(result)) else ""
+    if prevention := details.get("prevention"):
+        lines.append(f"{INDENT}prevented by: {printable(str(prevention))}")
     for spec, found in cast(Mapping[str, Mapping[str, object]], details.get("refines", {})).items():
         lines.append(INDENT + _refinement(spec, found))
     for id_, why in cast(Mapping[str, str], details.get("not_judged", {})).items():
@@ -34,7 +38,7 @@ def exploration_lines(result: Result) -> list[str]:
     for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
         steps = cast(list[str] | None, seen["steps"])
         lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {len(steps)} steps'}: {seen['sentence']}")
-        lines += [f"{INDENT}  {printable(each)}" for each in steps or ()]
+        lines += [f"{INDENT}  {printable(each)}" for each in (() if steps is None else story_of_hazard(seen))]
     lines += _bounds(bounds)
     if details.get("events"):
         counts = cast(Mapping[str, int], details["events"])

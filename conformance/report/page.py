@@ -11,6 +11,7 @@ from typing import Any, BinaryIO, NamedTuple, cast
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
+from kubeproof.conformance.report.hazards import hazards_of, summary_of
 from kubeproof.conformance.report.history import History, read_history
 from kubeproof.conformance.report.results import title_of
 from kubeproof.conformance.report.time_axis import time_axis_of
@@ -59,6 +60,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
     functions = {each.__name__: each for each in (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text)}
+    functions |= {"hazards": hazards, "summary_of": summary_of}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 
@@ -89,6 +91,12 @@ def section(result: Result) -> Section:
 def incidents(result: Result) -> list[Mapping[str, object]]:
     """Return the violations whose steps move pods between nodes."""
     return [each for each in cast(Iterable[Mapping[str, object]], result.details.get("violations") or ()) if "start" in each]
+
+
+def hazards(result: Result) -> list[tuple[Mapping[str, object], str]]:
+    """Each reachable hazard with the data of its diagram, which opens at its last step."""
+    found = [(each, _read(each["run"], None)) for each in hazards_of(result)]
+    return [(each, _as_json(data_of(run, run.lines[-1])) if run and run.lines else "") for each, run in found]
 
 
 def _read(path: str, line: int | None) -> History | None:

@@ -8,11 +8,13 @@ from kubeproof.conformance.explore.explorer import DEADLOCK, Exploration
 from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.explore.predicates import size_of
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
+from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
 
+Search = Exploration | WholeExploration
 Bounds = dict[str, dict[str, object]]
 """By the name of its setting: the `value` of a bound, the number of steps that it has `dropped`, and whether it `is_size`."""
 
@@ -32,7 +34,7 @@ def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> Boun
     return found
 
 
-def dropped_steps(exploration: Exploration) -> dict[str, int]:
+def dropped_steps(exploration: Search) -> dict[str, int]:
     """The steps that each bound and budget has dropped, or has replaced by others."""
     dropped, (_, labels) = dict(exploration.statistics.dropped), exploration.coverage()
     return dropped | {bound: dropped.get(bound, 0) + labels[bound] for bound in exploration.model.bounds}
@@ -54,7 +56,7 @@ def inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
     return found
 
 
-def checked(scenario: Scenario, exploration: Exploration) -> tuple[dict[str, Verdict], dict[str, str]]:
+def checked(scenario: Scenario, exploration: Search) -> tuple[dict[str, Verdict], dict[str, str]]:
     """The verdict of each property after a complete search without a violation, and the others with what they lack."""
     model = exploration.model
     not_judged = inapplicable(scenario, model)
@@ -69,7 +71,7 @@ def checked(scenario: Scenario, exploration: Exploration) -> tuple[dict[str, Ver
     return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, not_judged
 
 
-def too_narrow(scenario: Scenario, exploration: Exploration, *, is_violated: bool) -> str | None:
+def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) -> str | None:
     """Why the bounds of a complete search were too narrow to say anything about the system; None if they were not.
 
     Results hold within the bounds that a model has chosen. These are not chosen: a default, and one that rules out a step in
@@ -80,7 +82,7 @@ def too_narrow(scenario: Scenario, exploration: Exploration, *, is_violated: boo
     if found.distinct == 1 and (found.outside or not is_violated) and _stands_still(model):
         names = ", ".join(f"{name}={each['value']}" for name, each in dropped.items())
         return "no step changes the initial state" + (f" within {names}" if names else ": expected an event that is enabled")
-    if count := found.dropped.get(MESSAGES):
+    if isinstance(exploration, Exploration) and (count := found.dropped.get(MESSAGES)):
         if isinstance(model.messages_max, Default):
             return f"the default messages_max={model.messages_max} dropped {count:,} steps: set it in the model"
         if is_own(scenario.system) and (sent := exploration.steps.most_sent()) > model.messages_max:

@@ -12,6 +12,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+import msgspec
+
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore import known_steps, liveness, saving, symmetry
 from kubeproof.conformance.explore.checkpoint import EVERY_S, Checkpoint
@@ -20,12 +22,14 @@ from kubeproof.conformance.explore.dependencies import ENGINE
 from kubeproof.conformance.explore.distributed.search import DistributedExploration
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.nodes.catalogue import digests, is_program
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios import coverage, recorded
+from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import map_for, refine
@@ -48,7 +52,7 @@ class How:
     `progress` is called after every level. With `keeps_steps`, local steps are kept on disk for the next search; those of a
     custom model only with `keeps_own_steps`, as they may depend on any file or variable. All local steps taken are checked
     against the specifications that the scenario refines, and those named in `refines`. `node` replaces the implementation that is
-    explored. The workers of a `cluster` share the states of a search.
+    explored. The workers of a `cluster` share the states of a search. The hazards in `forbids` count as violations.
     """
 
     threads: int = 1
@@ -61,6 +65,7 @@ class How:
     node: str | None = None
     cluster: Cluster | None = None
     keeps_own_steps: bool = False
+    forbids: tuple[str, ...] = ()
 
 
 class Violation(NamedTuple):
@@ -98,7 +103,7 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
     if not settings and how.node is None:
         how = replace(how, refines=(*scenario.refines, *how.refines))
     result = explore_scenario(name, scenario, limits, how)
-    if settings and not result.details["as_expected"]:
+    if (settings or how.forbids) and not result.details["as_expected"]:
         message = "" if result.verdict is Verdict.HOLDS else result.message
         return replace(result, message=message, details={**result.details, "as_expected": None})
     return result
@@ -107,21 +112,23 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
 def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = How()) -> Result:
     """Explore a scenario. `name` is its name in the result."""
     begun = time.perf_counter()
+    scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
     model = scenario.model()
     judge = _judge(scenario.refines, how.refines, model)
     checkpoint = _checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
     exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
-    resumed = checkpoint is not None and checkpoint.resume(exploration)
+    tables = exploration if isinstance(exploration, Exploration) else None
+    resumed = checkpoint is not None and tables is not None and checkpoint.resume(tables)
     keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not (scenario.node and is_program(scenario.node))
-    key = saving.key_of(scenario.code(), *scenario.identity()) if keeps_steps else ""
-    recalled = known_steps.recall(key, exploration.steps) if keeps_steps and not resumed else 0
+    key = saving.key_of(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
+    recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     found = Findings(not_judged=coverage.inapplicable(scenario, model))
     is_finished = True
     try:
         violation = _explore(exploration, limits)
-        if violation is not None and recalled and exploration.stored is not None:
+        if violation is not None and recalled and tables and tables.stored is not None:
             # Which shortest counterexample is found first depends on when each step became known: begin without any.
             with suppress(LimitReached):
                 violation = _explore(Exploration(model, limits, exact=how.exact), limits) or violation
@@ -130,7 +137,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         if violation is None or lacking:
             confirm(model, None)
             _conclude(found, scenario, exploration, lacking)
-            found.details |= _observed(exploration, limits)
+            found.details |= _observed(name, scenario, exploration, limits)
         else:
             found.details |= evidence(name, scenario, model, violation)
             found.violate(violation.property, f"{violation.sentence} Violated after {len(violation.way)} steps.")
@@ -145,19 +152,20 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     except (LimitReached, WorkerLost) as limit:
         if found.verdict is Verdict.HOLDS:
             found.verdict, found.message = Verdict.UNKNOWN, f"{limit} at depth {exploration.statistics.depth}"
-            found.details |= _observed(exploration, Limits())  # what was seen is near the beginning
+            found.details |= _observed(name, scenario, exploration, Limits())  # what was seen is near the beginning
             is_finished = False
         else:
             found.not_judged |= dict.fromkeys(specs, str(limit))
     if checkpoint is not None and is_finished:
         checkpoint.forget()
-    if keeps_steps and exploration.steps.computed > recalled:
-        known_steps.keep(key, exploration.steps)
+    computed, seconds = (tables.steps.computed, tables.learning_s) if tables else (exploration.statistics.generated, 0.0)
+    if key and tables and computed > recalled:
+        known_steps.keep(key, tables.steps)
     as_pinned = scenario.pinned() in (None, exploration.statistics.distinct)
     as_expected = as_pinned and scenario.expects(found.verdict, found.broken) and found.not_judged.keys().isdisjoint(specs)
     found.details["bounds"] = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
-    found.details |= _figures(exploration) | {"resumed": resumed, "local_steps": exploration.steps.computed - recalled}
-    found.details["local_step_seconds"] = round(exploration.learning_s, 3)
+    found.details |= _figures(exploration) | {"resumed": resumed, "local_steps": computed - recalled}
+    found.details["local_step_seconds"] = round(seconds, 3)
     found.details |= {"expected": scenario.expected.value, "expected_property": scenario.property, "as_expected": as_expected}
     return found.result(name, [*coverage.property_ids(model), *specs], time.perf_counter() - begun)
 
@@ -173,10 +181,14 @@ def _checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
         return None
     programs = () if scenario.node is None else digests(scenario.node)
     key = saving.key_of([*scenario.code(), *ENGINE.rglob("*.py")], *scenario.identity())
-    return Checkpoint(how.checkpoint, f"{key} {how.exact} {sorted(scenario.leaves_out)} {programs}", how.checkpoint_every_s)
+    return Checkpoint(
+        how.checkpoint,
+        f"{key} {how.exact} {sorted(scenario.leaves_out)} {programs}{''.join(sorted(scenario.forbid))}",
+        how.checkpoint_every_s,
+    )
 
 
-def _exploration(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Exploration:
+def _exploration(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
     if model.symmetry is not None and (how.exact or model.eventually):
         reason = "whole states are kept" if how.exact else "fair runs are looked for"
         raise InvalidInput(name, None, f"expected no symmetry, as {reason} among all states: set symmetry=false")
@@ -187,6 +199,8 @@ def _exploration(name: str, model: Model, limits: Limits, how: How, checkpoint: 
         if how.progress is not None:
             how.progress(exploration)
 
+    if model.is_whole and checkpoint is None and how.cluster is None:
+        return WholeExploration(model, limits, how.progress)
     if how.cluster is None:
         return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=level_is_done)
     if model.recoverable or model.eventually:
@@ -195,7 +209,7 @@ def _exploration(name: str, model: Model, limits: Limits, how: How, checkpoint: 
     return DistributedExploration(model, limits, cluster.gather, cluster.size, processes=how.threads, progress=level_is_done)
 
 
-def _explore(exploration: Exploration, limits: Limits) -> Violation | None:
+def _explore(exploration: Search, limits: Limits) -> Violation | None:
     """Explore everything, and make a counterexample for the first property that does not hold."""
     model = exploration.model
     try:
@@ -203,6 +217,8 @@ def _explore(exploration: Exploration, limits: Limits) -> Violation | None:
     except liveness.NotReached as broken:
         return Violation(broken.property.id, broken.property.sentence, broken.lasso.way, broken.lasso.loop, False, True)
     except Broken as broken:
+        if isinstance(exploration, WholeExploration):
+            return Violation(broken.property.id, broken.property.sentence, exploration.way_to(broken.state), [], True)
         numbered = exploration.stored is not None
         try:
             wrong, way = (broken.property, way_to(exploration, broken.state)) if numbered else shortest(model, limits)
@@ -212,21 +228,24 @@ def _explore(exploration: Exploration, limits: Limits) -> Violation | None:
     return None
 
 
-def _observed(exploration: Exploration, limits: Limits) -> dict[str, object]:
-    """For each observable situation a shortest path, or None if it was not seen."""
+def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> dict[str, object]:
+    """For each observable situation a shortest path with its Run, or None if it was not seen."""
     model, found = exploration.model, []
     for each in model.observable:
         if (each.components or 0) > len(model.component_names):
             continue
-        steps: list[str] | None = None
+        hazard: dict[str, object] = {"id": each.id, "sentence": each.sentence, "steps": None}
         if each.id in exploration.witnessed:
             alone = replace(model, always=(each,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
-            steps = recorded.sentences(model, shortest(alone, limits)[1])
-        found.append({"id": each.id, "sentence": each.sentence, "steps": steps})
+            way = exploration.way_to_witness(each.id) if isinstance(exploration, WholeExploration) else shortest(alone, limits)[1]
+            path = _kept(name, f"-{each.id}", msgspec.structs.replace(scenario, forbid=[each.id]), model, way)
+            hazard |= {"steps": recorded.sentences(model, way), "run": str(path), "replay": _replay(name, scenario, path)}
+            hazard |= _place(model, way)
+        found.append(hazard | {"prevention": model.preventions.get(each.id)})
     return {"observable": found} if found else {}
 
 
-def _conclude(found: Findings, scenario: Scenario, exploration: Exploration, lacking: str | None) -> None:
+def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
     """Judge a complete search without a violation: by what it is `lacking`, by its pinned count, and by its witnesses."""
     found.details["complete"] = True
     if exploration.model.validate is not None:
@@ -245,7 +264,7 @@ def _conclude(found: Findings, scenario: Scenario, exploration: Exploration, lac
         found.message = f"expected a violation of {scenario.property or 'a property'}, found none"
 
 
-def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[Findings, Exploration, Limits], None]:
+def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[Findings, Search, Limits], None]:
     """Make the function that checks the local steps taken against specifications: the scenario's `own`, and those `asked` for.
 
     A specification that does not apply to the model is not judged. If all else holds, one that was asked for raises InvalidInput
@@ -254,7 +273,7 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
     for name in asked:
         map_for(name, model)
 
-    def judge(found: Findings, exploration: Exploration, limits: Limits) -> None:
+    def judge(found: Findings, exploration: Search, limits: Limits) -> None:
         sentences: list[str] = []
         refines: dict[str, object] = {}
         for name in dict.fromkeys((*own, *asked)):
@@ -280,7 +299,7 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
     return judge
 
 
-def _figures(exploration: Exploration) -> dict[str, object]:
+def _figures(exploration: Search) -> dict[str, object]:
     statistics = exploration.statistics
     events, labels = exploration.coverage()
     labels = Counter({label: count for label, count in labels.items() if label not in exploration.model.bounds})
@@ -309,11 +328,9 @@ def _never(counts: Counter[str]) -> list[str]:
 
 def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) -> dict[str, object]:
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
-    path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{Path(name).stem}.ndjson"
     way = [*violation.way, *violation.loop]
     confirm(model, way)
-    with replacing(str(path)) as file:
-        recorded.write(file, f"kubeproof explore {name}", scenario, model, way)
+    path = _kept(name, "", scenario, model, way)
     if model.record is not None:
         wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
         judged = check_file(str(path), "run", Limits())
@@ -324,9 +341,29 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
         **({"loop": len(violation.loop)} if violation.loop else {}),
         **({"needs_all_steps": True} if violation.needs_all_steps else {}),
         "counterexample": str(path),
-        "replay": shlex.join(["kubeproof", "replay", str(path), *_needed(name, scenario)]),
+        "replay": _replay(name, scenario, path),
         "evidence": evidence,
+        **({"at": place} if (place := _place(model, violation.way)) else {}),
+        **({"prevention": model.preventions[violation.property]} if violation.property in model.preventions else {}),
     }
+
+
+def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way) -> Path:
+    """Write a path as a Run in a new temporary folder."""
+    path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{Path(name).stem}{suffix}.ndjson"
+    with replacing(str(path)) as file:
+        recorded.write(file, f"kubeproof explore {name}", scenario, model, way)
+    return path
+
+
+def _place(model: Model, way: Way) -> dict[str, object]:
+    """The actor, the number and the line in the Run of the last step, if the model words its steps."""
+    told = recorded.narrated(model, way)
+    return {"actor": told[-1].actor, "step": len(way), "line": len(way) + 1} if told else {}
+
+
+def _replay(name: str, scenario: Scenario, path: Path) -> str:
+    return shlex.join(["kubeproof", "replay", str(path), *_needed(name, scenario)])
 
 
 def _needed(name: str, scenario: Scenario) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from typing import Annotated
 import msgspec
 
 from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
-from kubeproof.conformance.explore.system import Action, Model
+from kubeproof.conformance.explore.system import Action, Model, Narrated
 from kubeproof.conformance.nodes.catalogue import require_no_program
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explained
@@ -23,7 +23,7 @@ from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.reading import located
 from kubeproof.conformance.scenarios.scenario import Scenario, checked
 
-WAY = "way"
+WAY, SENTENCE = "way", "sentence"
 STEPS_MAX = 1000
 NUMBER_MAX = 1 << 16
 
@@ -40,12 +40,14 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     way: Annotated[list[Annotated[int, msgspec.Meta(ge=0, le=NUMBER_MAX)]], msgspec.Meta(max_length=STEPS_MAX)]
     node: str | None = None
     leaves_out: list[str] = []
+    forbid: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way) -> None:
     """Write the Run: the system's own events if the model has them, else one event per step."""
     numbers = _numbers(model, way)
     options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
+    options.forbid = scenario.forbid or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _events(model, way))
 
@@ -60,7 +62,8 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, explained(str(error), Options)) from error
     if own is not None:
-        return own.scenario(options.size, options.options, system=header.system), options.way
+        scenario = own.scenario(options.size, options.options, system=header.system)
+        return msgspec.structs.replace(scenario, forbid=options.forbid or []), options.way
     if is_own(header.system):
         raise InvalidInput("system", None, f"expected --model with the user's file, as this is a Run of {header.system}")
     if node is None:
@@ -74,6 +77,7 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         bugs=options.bugs,
         node=node or options.node,
         leaves_out=options.leaves_out,
+        forbid=options.forbid or [],
     )
     return checked("options", scenario), options.way
 
@@ -103,7 +107,17 @@ def _numbers(model: Model, way: Way) -> list[int]:
 def _events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
-    return [_event(model, action, state) for action, state in way]
+    events = [_event(model, action, state) for action, state in way]
+    for event, (actor, sentence) in zip(events, narrated(model, way), strict=False):
+        event.actor, event.args = actor, {**(event.args or {}), SENTENCE: sentence}
+    return events
+
+
+def narrated(model: Model, way: Way) -> Sequence[Narrated]:
+    """Return the actor and the sentence of each step, if the model words its steps."""
+    before = (first_state(model), *(state for _, state in way))
+    path = [(state.locals, action) for state, (action, _) in zip(before, way, strict=False)]
+    return () if model.narrate is None else model.narrate(path)
 
 
 def _event(model: Model, action: Action, state: GlobalState) -> Event:
@@ -120,10 +134,9 @@ def _event(model: Model, action: Action, state: GlobalState) -> Event:
 def sentences(model: Model, way: Way) -> list[str]:
     """Describe each step for people, numbered, with the changed states. A line marks where a final loop begins."""
     states = [first_state(model), *(state for _, state in way)]
-    lines = [
-        f"{number}. {_sentence(model, action, before, after)}"
-        for number, ((action, after), before) in enumerate(zip(way, states, strict=False), 1)
-    ]
+    texts = [each.sentence for each in narrated(model, way)]
+    texts = texts or [_sentence(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
+    lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
     if states.index(states[-1]) < len(way):
         lines.insert(states.index(states[-1]), "From here on the same again and again:")
     return lines

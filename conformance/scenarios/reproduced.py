@@ -18,7 +18,7 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Eventually, Model, Recoverable, budgets_of
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.scenarios.recorded import Way
+from kubeproof.conformance.scenarios.recorded import SENTENCE, Way
 
 NUMBER = re.compile(r"\d+")
 
@@ -33,6 +33,8 @@ def reworded(recorded: Event, made: Event) -> Event:
     if args and isinstance(old, list) and len(old) == len(new):
         sends = [_text(one, other) if _receiver(one) == _receiver(other) else one for one, other in zip(old, new, strict=True)]
         args = args | {"sends": sends}
+    if args is not None and made.args and SENTENCE in made.args:  # earlier releases have none
+        args = args | {SENTENCE: made.args[SENTENCE]}
     return msgspec.structs.replace(recorded, state=state, message=message, args=args)
 
 

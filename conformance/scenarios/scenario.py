@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import msgspec
@@ -53,7 +54,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """The system to explore. `size` and `options` are the arguments of its model; `--set` changes them.
 
     If the system is a cluster of third-party nodes, `node` is their implementation. `leaves_out` names properties that are not
-    checked. All local steps must be steps of the specifications in `refines`.
+    checked. All local steps must be steps of the specifications in `refines`. The hazards in `forbid` count as violations.
     """
 
     system: str
@@ -67,6 +68,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     distinct: list[Pinned] = []
     bug: Bug | None = None
     refines: list[str] = []
+    forbid: list[str] = []
 
     def pinned(self) -> int | None:
         """Return the number of states that is pinned for this size."""
@@ -85,7 +87,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     def model(self) -> Model:
         """Build the model at this size."""
         others = {"bugs": self.bugs, "node": self.node, "leaves_out": self.leaves_out}
-        return self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
+        model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
+        return _forbidding(model, self.forbid) if self.forbid else model
 
     def code(self) -> list[Path]:
         """Return the files with the function that builds the model. Local steps depend on them, and on what they import."""
@@ -112,6 +115,18 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             leaves_out=[],
             bug=None,
         )
+
+
+def _forbidding(model: Model, hazards: Sequence[str]) -> Model:
+    """Return the model in which these observable situations are violations."""
+    known = [each.id for each in model.observable]
+    for name in hazards:
+        if name not in known:
+            problem = unknown_value(name, known) if known else f"expected none, as this system has no hazards, got {name}"
+            raise InvalidInput("forbid", None, problem)
+    forbidden = tuple([each for each in model.observable if each.id in hazards])
+    allowed = tuple([each for each in model.observable if each.id not in hazards])
+    return replace(model, always=(*model.always, *forbidden), observable=allowed)
 
 
 def shipped(group: str = QUICK) -> list[Path]:

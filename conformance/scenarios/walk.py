@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 
+import msgspec
+
 from kubeproof.conformance.explore.walks import LENGTH, Walker
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -13,9 +15,10 @@ from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 
-def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits) -> Result:
+def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, forbids: tuple[str, ...] = ()) -> Result:
     """Find and shrink the first violation in this number of walks. Without one the verdict is `unknown`."""
     begun = time.perf_counter()
+    scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *forbids])
     model = scenario.model()
     walker = Walker(model, seed, limits)
     message = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"

@@ -4,5 +4,4 @@ size: {masters: 2}
 options: {fault: pause}
 expected: holds
 distinct:
-  - {size: {}, states: 3977}
-  - {size: {masters: 3, replicas: 2, deletions: 1, lag: 2}, states: 121560}
+  - {size: {}, states: 64}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
+from functools import partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Model, Property, Recoverable
@@ -15,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
 from kubeproof.conformance.systems.kubernetes.model.leadership import Lock
 from kubeproof.conformance.systems.kubernetes.model.manager import NOTHING, Manager, Managing
+from kubeproof.conformance.systems.kubernetes.model.narration import narrate
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Program, Programs
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
@@ -81,6 +83,7 @@ def model(
         chain_max=CHAIN_MAX,
         budgets=budgets,
         describe=describe,
+        narrate=partial(narrate, system),
         bounds={LAG: min([lag for each in made.programs.values() for lag in _lags(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
         **_promised(server, system.names, made, tuple(name for name in budgets if name != "time")),

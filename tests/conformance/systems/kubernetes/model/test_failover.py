@@ -1,19 +1,30 @@
-"""Failover: the search agrees with a plain one over whole states, and sees what a pause permits."""
+"""Failover with informers: the search agrees with a plain one over whole states, and sees what a pause permits."""
 
 from __future__ import annotations
+
+from typing import Any
 
 import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.coverage import dropped_steps
 from kubeproof.conformance.systems.kubernetes.model.api import Stored
-from kubeproof.conformance.systems.kubernetes.model.failover import model
+from kubeproof.conformance.systems.kubernetes.model.failover import informers
 from tests.conformance.explore.random_systems import naive
 
 
+def model(**settings: Any) -> Model:
+    sizes = {"masters": 3, "nodes": 2, "replicas": 1, "faults": 1, "deletions": 0, "scalings": 0}
+    lag = settings.get("replicas", 1) + settings.get("scalings", 0) + 1
+    return informers.model(
+        **sizes | {"lag": lag, "fault": "crash", "symmetry": True, "every_order": False, "bugs": ()} | settings
+    )
+
+
 def explored(**settings: object) -> Exploration:
-    exploration = Exploration(model(**settings), Limits())  # type: ignore[arg-type]
+    exploration = Exploration(model(**settings), Limits())
     exploration.run()
     return exploration
 

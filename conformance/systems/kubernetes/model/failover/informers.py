@@ -1,24 +1,25 @@
-"""Failover: masters with a controller manager and a scheduler each, while users delete pods and scale their ReplicaSet.
+"""Failover of a ReplicaSet with the informers, work queues and caches of each process, which see every event.
 
-What clients can observe is searched for separately: each with the shortest schedule, or proof that it cannot happen here.
+It is far slower than the model of system.py, for which it is the oracle. It runs with `every_order`, and with the bugs of caches.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Event, Model, Property, Recoverable, Symmetry
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import REPLICA_SET
 from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import has_room
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS
 from kubeproof.conformance.systems.kubernetes.model.flat import without_old_status
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leading, Leases
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
-from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, KNOWN_BUGS, describe
+from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
+from kubeproof.conformance.systems.kubernetes.model.narration import narrate
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Component, Program, Programs
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
@@ -42,30 +43,24 @@ POD = {
 
 
 def model(
-    masters: int = 3,
-    nodes: int = 2,
-    replicas: int = 1,
-    faults: int = 1,
-    deletions: int = 0,
-    scalings: int = 0,
-    lag: int = 0,
-    fault: str = "crash",
-    symmetry: bool = True,
-    every_order: bool = False,
-    bugs: Sequence[str] = (),
+    masters: int,
+    nodes: int,
+    replicas: int,
+    faults: int,
+    deletions: int,
+    scalings: int,
+    lag: int,
+    fault: str,
+    *,
+    symmetry: bool,
+    every_order: bool,
+    bugs: Sequence[str],
 ) -> Model:
     """Build the model. `fault` happens to masters so many times; users delete pods, and change the number of replicas.
 
-    Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written. As all replicas are created
-    in one step, it is at least their number. 0 is one more than that, so that a scheduler can see all new pods and
-    still miss a binding. With `every_order` they see each change in a step of its own, else see unhurried.py.
+    Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written.
+    With `every_order` they see each change in a step of its own, else see unhurried.py.
     """
-    require_known("bugs", bugs, KNOWN_BUGS)
-    if replicas + bool(scalings) > nodes:
-        problem = "expected at most the number of nodes, of which each has room for one pod; with scalings, one less"
-        raise InvalidInput("size.replicas", None, problem)
-    pods = replicas + bool(scalings)
-    lag = max(lag, pods) if lag else pods + 1
     template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
     setup = (ACCOUNT, *[new_node(f"node-{each}") for each in range(nodes)], new(REPLICA_SETS, "web", spec=template))
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
@@ -100,12 +95,11 @@ def model(
         observable=tuple(_observable(server, replicas)),
         recoverable=(_recovery(server, tuple(budgets)),),
         describe=describe,
+        narrate=partial(narrate, system),
+        preventions=PREVENTIONS,
         bounds={LAG: lag},
         set_by={"pauses" if fault == "pause" else "crashes": "faults"},
     )
-
-
-vars(model)["choices"] = {"fault": FAULTS}
 
 
 def _observable(server: Api, replicas: int) -> Iterator[Property]:

@@ -1,0 +1,6 @@
+# etcd changes its leader while a Job runs, so that the outcome of a write is unknown.
+system: failover
+options: {workload: job, fault: etcd-leader}
+expected: holds
+distinct:
+  - {size: {}, states: 137}

@@ -1,0 +1,6 @@
+# A node loses its connection during the update of a StatefulSet, and its pod is evicted.
+system: failover
+options: {workload: statefulset, fault: node}
+expected: holds
+distinct:
+  - {size: {}, states: 1624}

@@ -1,0 +1,212 @@
+"""One sync of a controller, a kubelet or the scheduler of impl/, as a function of what it reads and of the responses it gets.
+
+A component keeps nothing between two syncs: once its cache has caught up, it acts like one that has just listed all objects.
+The model in informers.py makes no such assumption, and tests compare the two.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+from functools import cache
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.api import START
+from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NOW, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, item_of
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.bugs import NO_BUGS, Bugs
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.process import answered, named
+from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, Resource
+from kubeproof.impl.client.times import micro_timestamp
+from kubeproof.impl.client.view import Index, Key, View, by_node
+from kubeproof.impl.client.workers import Workers
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.pods import has_ended
+from kubeproof.impl.node import Machine
+from kubeproof.impl.node.bugs import Bugs as NodeBugs
+from kubeproof.impl.node.containers import Run
+from kubeproof.impl.node.images import Behaviour
+from kubeproof.impl.node.kubelet import heartbeats, pods_controller
+from kubeproof.impl.node.pods import cared_for
+from kubeproof.impl.scheduler.bugs import AS_RELEASED
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.scheduler import Scheduler
+
+CAPACITY = {"cpu": "1", "pods": "10"}
+OPTIONS = DEFAULT._replace(node_monitor_period=DEFAULT.node_monitor_grace_period + 1)
+"""The node lifecycle controller looks at the nodes once in a grace period, as nothing happens in the passes between."""
+WAITS_MAX = 3
+"""A sync that changes nothing, but asks to be repeated later, is repeated so often."""
+JOB_S = 60
+
+
+class Select(NamedTuple):
+    """A question for the cached objects of a collection that an index has under a value."""
+
+    collection: str
+    index: Index  # type: ignore[assignment]
+    value: Hashable
+
+
+class Reply(NamedTuple):
+    """The answer to a request, which is asked as an item: the response, and whether the request has changed its object."""
+
+    served: Served
+    has_changed: bool
+
+
+UNREACHABLE, PLACED = "unreachable", "placed"
+"""Questions for the nodes whose kubelets do not reach the API server, and for the pods that occupy nodes (`placed`)."""
+
+
+class End(NamedTuple):
+    """The end of a sync: the collections in which it has to observe its own writes, and what a kubelet has of its pod."""
+
+    awaited: frozenset[str] = frozenset()
+    containers: Item | None = None
+
+
+def by_name(value: Object) -> Iterable[Hashable]:
+    """Index objects by their name."""
+    return (value["metadata"]["name"],)
+
+
+def everything(_value: Object) -> Iterable[Hashable]:
+    """Index all objects under None."""
+    return (None,)
+
+
+class _Session(View):
+    """The cache and the connection of a component. Node Leases are not stored: a reachable kubelet has renewed its own."""
+
+    def __init__(self, ask: Ask, node: str = "") -> None:
+        super().__init__()
+        self._ask, self._node = ask, node
+        self.now, self.has_changed = NOW, False
+
+    def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
+        return self._lease(key[1]) if resource == LEASES else next(iter(self.select(resource, by_name, key[1])), None)
+
+    def all(self, resource: Resource) -> list[Object]:
+        return self.select(resource, everything, None)
+
+    def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
+        found: Items = self._ask(Select(resource.plural, index, value))
+        return [each.value for each in found if not self._node or resource != PODS or each.node == self._node]
+
+    def send(self, request: Request) -> Response:
+        """Send a request, and return its response."""
+        if request.path.startswith(LEASES.group_version):
+            return Response(200, self._lease(self._node or request.path.rpartition("/")[2]))
+        reply: Reply = self._ask(item_of(request))
+        self.has_changed |= reply.has_changed
+        return reply.served.response()
+
+    def run(self, workers: Workers, key: Hashable, agent: str) -> None:
+        """Sync a key, and again after each wait that it asks for, until that changes an object."""
+        workers.view = self
+        for _ in range(1 + WAITS_MAX):
+            for _ in answered(workers.work_on(0, key, self.now, agent), self.send):
+                pass
+            time = workers.next_time()
+            if self.has_changed or time is None or time < self.now + 0.1:  # the last is the retry after an error
+                return
+            self.now = time
+
+    def _lease(self, node: str) -> Object:
+        renewed = START if node in self._ask(UNREACHABLE) else self.now
+        return {"kind": "Lease", "metadata": {"uid": node}, "spec": {"renewTime": micro_timestamp(renewed)}}
+
+
+def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask) -> End:
+    """Let a controller of kube-controller-manager sync a key."""
+    workers, session = Workers([controller], bugs), _Session(ask)
+    session.run(workers, key, "kube-controller-manager")
+    written = [each for _, some in workers.export(0).workers[0].written for each in some]
+    return End(frozenset([each.resource.plural for each in written if not workers.has_seen(each, session.now)]))
+
+
+def monitor_nodes(controller: Controller, ask: Ask) -> End:
+    """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
+    session, workers = _Session(ask), Workers([controller], Bugs(own_writes_not_awaited=True))
+    for node in session.all(NODES):
+        healthy = node | {"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+        workers.view.put(NODES, Key("", node["metadata"]["name"]), healthy)
+    (key,) = controller.starts
+    assert not [*workers.work_on(0, key, NOW - OPTIONS.node_monitor_period, "")]
+    session.run(workers, key, "kube-controller-manager")
+    return End()
+
+
+def report_node(node: str, ask: Ask) -> End:
+    """Let a kubelet report the status of its node."""
+    session, workers = _Session(ask, node), Workers([heartbeats(Machine(node, 1, CAPACITY))], NO_BUGS)
+    workers.view = session
+    for _ in answered(workers.work_on(0, Key("", node), NOW, f"kubelet/{node}"), session.send):
+        pass
+    return End()
+
+
+def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> End:
+    """Let a kubelet, which may have restarted, sync a pod."""
+    machine, session = _machine(node, ask(Select(CONTAINERS, by_node, node))), _Session(ask, node)
+    controller = pods_controller(machine, bugs)
+    pod = next((each for each in session.select(PODS, by_node, node) if each["metadata"]["uid"] == uid), None)
+    if pod is not None or uid in controller.starts:
+        session.run(Workers([controller], NO_BUGS), uid, f"kubelet/{node}")
+    known = machine.pods.get(uid)
+    run = known and known.containers[0].run
+    if known is None or run is None:
+        return End()
+    restarts = "Never" if known.containers[0].how.ends_s == JOB_S else "Always"
+    spec = {"nodeName": node, "restartPolicy": restarts, "containers": [container(known.containers[0].image)]}
+    status = {} if known.is_running(session.now) else {"exitCode": run.exit_code}
+    metadata = {"namespace": known.namespace, "name": known.name, "uid": uid}
+    return End(containers=Item.of({"kind": "Containers", "metadata": metadata, "spec": spec, "status": status}))
+
+
+def container(image: str) -> Object:
+    """Return the container of a pod, which needs a whole node."""
+    return {"name": "c", "image": image, "resources": {"requests": {"cpu": CAPACITY["cpu"]}}}
+
+
+def _machine(node: str, containers: Items) -> Machine:
+    """Return a machine on which these containers have just started, or have exited. Those of Jobs exit by themselves."""
+    machine = Machine(node, 1, CAPACITY)
+    machine.behaviours = lambda pod, _: Behaviour(JOB_S) if pod["spec"]["restartPolicy"] == "Never" else Behaviour()
+    for each in containers:
+        known = cared_for(each.value, machine.come(each.value, NOW), NOW, machine.behaviours)
+        machine.admitted[each.uid] = PodInfo(each.value)
+        if "exitCode" in each.value["status"]:
+            exited = known.containers[0]._replace(run=Run(START, START, each.value["status"]["exitCode"]))
+            known = known._replace(containers=(exited,), is_stopping=True)
+        machine.keep(known, NOW)
+    return machine
+
+
+@cache
+def placed(pod: Item) -> Item | None:
+    """Return what a pod on a node means to the scheduler, which does not watch pods that have ended."""
+    if not pod.node or has_ended(pod.value):
+        return None
+    return Item.of({"spec": {"nodeName": pod.node, "containers": [container("")]}, "status": {}})
+
+
+def schedule(name: str, node: str, ask: Ask) -> End:
+    """Let the scheduler bind a pod, if this node is among the best ones.
+
+    It is the scheduler as released, which takes a binding without a response for one that has failed.
+    """
+    session, scheduler = _Session(ask), Scheduler(bugs=AS_RELEASED)
+    others: Iterable[Any] = [
+        each.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
+        for number, each in enumerate(ask(PLACED))
+    ]
+    scheduler.replace("nodes", session.all(NODES), NOW)
+    scheduler.replace("pods", [*others, *session.select(PODS, by_name, name)], NOW)
+    for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
+        if request.path.endswith("/binding") and item_of(request).value["body"]["target"]["name"] == node:
+            scheduler.receive(number, session.send(named(request, "kube-scheduler")), NOW)
+    return End()

@@ -1,0 +1,151 @@
+"""Faults of the control plane. A fault and the recovery from it are one step: a time without a leader or a quorum adds no
+behavior to that of a slow leader.
+
+etcd appears as its clients observe it: a write is applied once or not at all, possibly after its client has timed out. The
+scenarios `etcd-...` and `raft-...` explore why.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cache
+
+from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
+from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+    BACKUP,
+    CURRENT,
+    FORMER,
+    NETWORK,
+    REPLICA,
+    Delay,
+    State,
+    in_etcd,
+    postponed,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, spent
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Effect, Lost, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
+from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
+
+CRASH, PAUSE, PARTITION = "crash", "pause", "partition"
+API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE = "apiserver", "etcd-leader", "machine", "restore", "node", "none"
+NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
+STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
+LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
+"""A task for each kind of process that needs a Lease."""
+OUTAGE, WRITES_LOST = "outage", "writes lost"
+"""Marks of states."""
+REPLACE = "replace the machine"
+
+
+class Faults:
+    """Makes the moves of one kind of fault."""
+
+    def __init__(self, steps: Steps, fault: str, masters: int, etcd: str) -> None:
+        self._steps, self._fault, self._masters, self._etcd = steps, fault, masters, etcd
+
+    def moves(self, state: State) -> Iterator[Move]:
+        """Yield the faults that can happen in a state."""
+        fault, after = self._fault, spent(state, FAULTS)
+        if fault in (NODE, NONE) or (fault == PAUSE and self._masters == 1):
+            return
+        if after is None:
+            yield Move(fault, state, beyond=FAULTS)
+        elif fault == MACHINE:
+            yield from self._machine(state, after)
+        elif fault == RESTORE:
+            yield self._restored(after)
+        elif fault in (API_SERVER, ETCD_LEADER):
+            yield from self._unanswered(fault, state, after)
+        else:
+            yield from self._deposed(fault, state, after)
+
+    def _deposed(self, name: str, state: State, after: State) -> Iterator[Move]:
+        """Yield the ways in which a leader loses its Lease, also between two of its writes."""
+        steps = self._steps
+        for process, task in LEADERS.items() if takes_over() else ():
+            delays = tuple([new for each in state.delays if (new := _inherited(name, each, process))])
+            former = tuple(sorted({*state.past.former, *([process] if name == PAUSE else [])}))
+            deposed = after._replace(delays=delays, past=after.past._replace(former=former))
+            yield steps.taken(Move(name, deposed, task, steps.syncs.effect(state.items, ()), costs=FAULTS))
+            for sync in steps.possible(state):
+                for effect, _ in steps.prefixes(state.items, sync)[1:] if sync.task.process == process else ():
+                    yield steps.taken(Move(name, deposed, sync.task, effect, costs=FAULTS))
+
+    def _unanswered(self, name: str, state: State, after: State) -> Iterator[Move]:
+        """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
+        steps = self._steps
+        if name != ETCD_LEADER:
+            after = after._replace(delays=tuple([_reconnected(each) for each in after.delays]))
+        yield steps.taken(Move(name, after, A_USER, steps.syncs.effect(state.items, ()), costs=FAULTS))
+        for sync in steps.possible(after):
+            for number, exchange in enumerate(sync.effect.exchanges):
+                for is_applied in (True, False) if exchange.has_changed else ():
+                    failed = steps.syncs.failed(state.items, sync, Lost(number, is_applied))
+                    move = Move(name, after, sync.task, failed.effect, costs=FAULTS)
+                    yield from steps.with_misses(state, move, failed.awaited)
+                    if not is_applied and after.left.delays:
+                        request = postponed(exchange)
+                        request = request.outdated if request.key in _changed_after(failed.effect, number) else request
+                        yield steps.taken(move._replace(begun=Delay(NETWORK, sync.task, "", (request,))))
+
+    def _machine(self, state: State, after: State) -> Iterator[Move]:
+        """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
+        lost = state.past.lost_machines + 1
+        if loses_quorum(self._masters, lost, self._etcd):
+            yield self._restored(after._replace(past=after.past._replace(lost_machines=0)))
+            return
+        is_last = lost == self._masters
+        after = after._replace(past=after.past._replace(lost_machines=0 if is_last else lost))
+        for move in (*self._deposed(MACHINE, state, after), *(() if is_last else self._unanswered(API_SERVER, state, after))):
+            yield move._replace(name=REPLACE, after=move.after._replace(marks=frozenset([OUTAGE]))) if is_last else move
+
+    def _restored(self, state: State) -> Move:
+        """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
+        backup = next((each for each in state.delays if each.holder == BACKUP), None)
+        current = in_etcd(state.items)
+        old = [Item(each.text.replace(OUTDATED, LATEST)) for each in backup.items] if backup else current
+        changes = (*[(each, None) for each in current if each not in old], *[(None, each) for each in old if each not in current])
+        past = state.past._replace(former=(), is_restored=state.past.is_restored or bool(changes))
+        effect = self._steps.syncs.effect(state.items, (), changes)
+        move = self._steps.taken(Move(RESTORE, state._replace(delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS))
+        return move._replace(after=move.after._replace(marks=frozenset([OUTAGE, *([WRITES_LOST] if changes else [])])))
+
+
+def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
+    """Whether etcd has no majority without so many control-plane nodes."""
+    return etcd == STACKED and masters - lost <= masters // 2
+
+
+def _changed_after(effect: Effect, number: int) -> set[str]:
+    return {each.request.key for each in effect.exchanges[number + 1 :] if each.has_changed}
+
+
+def _inherited(fault: str, delay: Delay, process: str) -> Delay | None:
+    """Return what becomes of a delay when the leader of a kind loses its Lease."""
+    if delay.task.process != process or delay.holder != CURRENT:
+        return _reconnected(delay) if delay.task.process == process else delay
+    if fault == PAUSE:
+        return delay._replace(holder=FORMER)
+    return delay._replace(holder=NETWORK, items=delay.items[:1]) if fault != CRASH and delay.is_in_flight else None
+
+
+def _reconnected(delay: Delay) -> Delay:
+    """Return a delay after a client has listed again. Only a client with a bug accepts the state of an API server that lags."""
+    return delay._replace(holder=CURRENT) if delay.holder == REPLICA else delay
+
+
+@cache
+def takes_over() -> bool:
+    """Whether the elector of a standby acquires a Lease that its holder has stopped renewing."""
+    leases = Leases(1)
+    locks, has_acquired = leases.initial(), False
+    for identity in ("leader", "standby"):
+        election, answer = acquired(identity, 0), None
+        try:
+            while True:
+                locks, answer, _ = leases.serve(locks, election.send(answer).request)
+        except StopIteration as end:
+            has_acquired = end.value
+        locks = leases.observe(locks, identity)
+    return has_acquired

@@ -1,0 +1,228 @@
+"""Moves as sentences. States rename pods and nodes at every step, so the names for people are carried along the path."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import count
+
+from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
+from kubeproof.conformance.systems.kubernetes import sentences
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
+from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.server import request_of
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, REPLICA, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
+    EVICTION,
+    KUBELET,
+    MANAGER,
+    NO_RESPONSE,
+    NODE_MONITOR,
+    RELEASE,
+    SCHEDULER,
+    USER,
+    Change,
+    Exchange,
+    Task,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
+from kubeproof.conformance.systems.kubernetes.sentences import Write, sentence
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.controllers.pods import has_ended, is_deleted
+
+_KINDS = {"replicasets": "ReplicaSet", "deployments": "Deployment", "statefulsets": "StatefulSet", "jobs": "Job"}
+_CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job"}
+_COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
+    "pods": "pods",
+    "controllerrevisions": "ControllerRevisions",
+}
+
+
+def narrate(
+    moves: Callable[[State], list[Move]], masters: int, etcd: str, path: Sequence[tuple[tuple[Local, ...], Action]]
+) -> list[Narrated]:
+    """Word each step of a path."""
+    narrator, found = _Narrator(masters, etcd), []
+    for (state,), action in path:
+        event = action.taken[0].cause
+        assert isinstance(state, State)
+        assert isinstance(event, Event)
+        assert isinstance(event.argument, int)
+        found.append(narrator.told(state, moves(state)[event.argument]))
+    return found
+
+
+def describe(state: State) -> str:
+    """Return how many pods there are in each phase."""
+    pods = [each.value for each in state.items if each.collection == "pods"]
+    phases = Counter(["Terminating" if is_deleted(each) else each["status"]["phase"] for each in pods])
+    return "pods: " + (", ".join(f"{number} {phase}" for phase, number in sorted(phases.items())) or "none")
+
+
+class _Narrator:
+    """Knows the names of pods, nodes and leaders at a point of a path."""
+
+    def __init__(self, masters: int, etcd: str) -> None:
+        self._masters, self._etcd = masters, etcd
+        self._names: dict[str, str] = {}
+        self._numbers = count(1)
+        self._terms = {MANAGER: 0, SCHEDULER: 0}
+        self._former = dict(self._terms)
+
+    def told(self, state: State, move: Move) -> Narrated:
+        """Word a move, and go on to the state after it."""
+        for token in [token for each in state.items for token in each.tokens]:
+            self._name(token)
+        actor, text = self._worded(state, move)
+        if move.begun is not None and not move.begun.is_in_flight:
+            text += f"; {self._missing(move.begun)}"
+        narrated = Narrated(*[TOKEN.sub(lambda found: self._name(found[0]), each) for each in (actor, text)])
+        assert move.renaming is not None
+        self._names = {new: self._name(old) for old, new in move.renaming.items()}
+        return narrated
+
+    def _name(self, token: str) -> str:
+        if token not in self._names:
+            self._names[token] = token if token.startswith("node") else f"{NAME}-{next(self._numbers)}"
+        return self._names[token]
+
+    def _worded(self, state: State, move: Move) -> tuple[str, str]:
+        assert move.effect is not None
+        process, subject = self._process(move.task, move.holder), self._subject(move.task, move.holder)
+        writes = [*map(_of_containers, move.effect.outside)] if move.task.kind == KUBELET else []
+        writes += _writes(move.effect.exchanges)
+        did = sentence(subject, filter(None, writes))
+        match move.name:
+            case steps.BEGIN:
+                assert move.begun is not None
+                return process, f"{f'{did}, and' if any(writes) else subject} is about to {_intended(move.begun.items)}"
+            case steps.ARRIVE if move.holder == NETWORK:
+                return "apiserver", sentence(f"a delayed request of {self._kind(move.task)}", filter(None, writes))
+            case steps.ARRIVE:
+                return process, sentence(f"{subject} resumes and", filter(None, writes))
+            case steps.STALE:
+                assert move.ended is not None
+                return process, sentence(
+                    f"{subject}, with a stale cache of {_COLLECTIONS[move.ended.collection]},", filter(None, writes)
+                )
+            case steps.CATCH_UP:
+                return process, f"the cache of {subject} catches up"
+            case steps.EXIT:
+                return process, f"{process} fails to renew its Lease, and exits"
+            case steps.DISCONNECT | steps.RECONNECT:
+                ((before, after),) = move.effect.outside
+                node, verb = (after or before).name, "loses" if after else "regains"  # type: ignore[union-attr]
+                return f"kubelet-{node}", f"the kubelet on {node} {verb} its connection to the API servers"
+            case faults.CRASH | faults.PAUSE | faults.PARTITION | faults.MACHINE | faults.REPLACE:
+                return process, (f"{did}; then " if any(writes) else "") + self._deposed(move)
+            case faults.API_SERVER | faults.ETCD_LEADER:
+                return self._unanswered(move, did if any(writes) else "", state)
+            case faults.RESTORE:
+                return "etcd", _restored(move.effect.outside)
+        return process, did
+
+    def _deposed(self, move: Move) -> str:
+        kind = move.task.process
+        old = self._process(move.task, CURRENT)
+        self._former[kind] = self._terms[kind]
+        self._terms[kind] = (self._terms[kind] + 1) % self._masters
+        new = self._process(move.task, CURRENT)
+        if move.name == faults.REPLACE:
+            return f"the last control-plane node is lost with {old}; no API server responds until an administrator replaces it"
+        cause = {
+            faults.CRASH: f"{old} crashes",
+            faults.PAUSE: f"{old} is paused",
+            faults.PARTITION: f"{old} is cut off from the API servers and exits",
+            faults.MACHINE: f"the control-plane node of {old} is lost",
+        }[move.name]
+        return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
+
+    def _unanswered(self, move: Move, did: str, state: State) -> tuple[str, str]:
+        actor, cause = "apiserver", "an API server is lost, and its clients reconnect to one that may lag"
+        if move.name == faults.ETCD_LEADER:
+            actor, cause = "etcd", "etcd elects a new leader"
+        elif move.after.past.lost_machines > state.past.lost_machines:
+            member = " and its member of etcd" if self._etcd == faults.STACKED else ""
+            cause = f"a control-plane node is lost with its API server{member}"
+        is_late = move.begun is not None and move.begun.is_in_flight
+        return actor, cause + (f"; meanwhile {did}" if did else "") + ("; that request is still in flight" if is_late else "")
+
+    def _missing(self, delay: Delay) -> str:
+        if delay.holder == BACKUP:
+            return "the latest backup was taken before that"
+        if delay.holder == REPLICA:
+            return "one of the API servers lags, and misses that"
+        return f"{self._subject(delay.task, delay.holder)} does not observe the change of {_COLLECTIONS[delay.collection]}"
+
+    def _process(self, task: Task, holder: str) -> str:
+        kind = task.process
+        if kind in self._terms:
+            return f"{kind}-{(self._former if holder == FORMER else self._terms)[kind]}"
+        return USER if kind == USER else f"kubelet-{task.node}"
+
+    def _subject(self, task: Task, holder: str) -> str:
+        process = self._process(task, holder)
+        return (
+            f"{self._kind(task)} in {process}"
+            if task.process == MANAGER
+            else process
+            if task.kind == SCHEDULER
+            else self._kind(task)
+        )
+
+    def _kind(self, task: Task) -> str:
+        if task.process == MANAGER:
+            return sentences.controller_of(_CONTROLLERS[task.kind])
+        return {USER: "a user", SCHEDULER: "the scheduler"}.get(task.process, f"the kubelet on {task.node}")
+
+
+def _writes(exchanges: Iterable[Exchange]) -> Iterator[Write | None]:
+    """Yield the writes that have changed an object, and those that have failed."""
+    for each in exchanges:
+        request, code = request_of(each.request), each.served.code
+        before, after = (one and one.value for one in (each.before, each.served.after))
+        if code == NO_RESPONSE.code:
+            write = sentences.of_change(before, after) if each.has_changed else sentences.of_request(request)
+            assert write is not None
+            detail = f"{write.detail} without getting a response".strip()
+            yield (
+                write._replace(detail=detail)
+                if each.has_changed
+                else write._replace(verb="try", object=f"to {write.verb} {write.object}", detail=detail)
+            )
+        elif each.has_changed:
+            yield _of_change(before, after)
+        elif code >= 400:
+            yield sentences.of_request(request, each.served.response())
+
+
+def _of_change(before: Object | None, after: Object | None) -> Write:
+    if before and after and after["kind"] == "Pod" and has_ended(after) and not has_ended(before):
+        reason = after["status"].get("reason")
+        return Write("mark", sentences.name_of(after), after["status"]["phase"].lower() + (f" ({reason})" if reason else ""))
+    return sentences.of_change(before, after)
+
+
+def _of_containers(change: Change) -> Write | None:
+    before, after = change
+    was, is_ = (each is not None and not each.value["status"] for each in change)
+    containers = f"the containers of pod {(after or before).name}"  # type: ignore[union-attr]
+    if after is not None and after.value["status"].get("exitCode") == 0 and was:
+        return Write("observe", containers, "exit with code 0")
+    return None if was == is_ else Write("start" if is_ else "stop", containers)
+
+
+def _intended(requests: Items) -> str:
+    writes = [each for each in map(sentences.of_request, map(request_of, requests)) if each]
+    texts = [f"{each.verb} {each.object} {each.detail}".strip() for each in writes]
+    return sentences.listed(
+        [text if texts.count(text) == 1 else f"{text} ({texts.count(text)} times)" for text in dict.fromkeys(texts)]
+    )
+
+
+def _restored(changes: Iterable[Change]) -> str:
+    old, new = ({each.key: each.value for each in side if each} for side in zip(*changes, strict=True)) if changes else ({}, {})
+    undone = [sentences.of_change(old.get(key), new.get(key)) for key in old | new]
+    effect = sentence("which", undone) if undone else "which has all writes"
+    return f"etcd loses its quorum; an administrator restores the backup, {effect}; all components restart"

@@ -1,0 +1,116 @@
+"""The API server of impl/, started once. It serves each request once for each shape of the object that the request is about.
+
+No quota or webhook is installed, so the outcome of a request depends on that object alone.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from functools import cache
+from random import Random
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, stored
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT
+from kubeproof.impl.apiserver import storage
+from kubeproof.impl.apiserver.bootstrap import bootstrap
+from kubeproof.impl.apiserver.bugs import Bugs
+from kubeproof.impl.apiserver.context import Context
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.client.requests import collection_of
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.store import Server, StoreError
+from kubeproof.impl.store.records import Event, EventType
+from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
+from kubeproof.impl.store.requests import Request as StoreRequest
+from kubeproof.impl.store.requests import Response as StoreResponse
+
+NEW = "pod-999"
+
+
+class Served(NamedTuple):
+    """The code and the body of a response, and the object after the request; None if there is none."""
+
+    code: int
+    body: Item
+    after: Item | None
+
+    def response(self) -> Response:
+        """Return the response for the client."""
+        return Response(self.code, self.body.value)
+
+
+def item_of(request: Request) -> Item:
+    """Return a request as an item. Its key is that of its target, which has no name yet if the server generates one."""
+    resource, namespace = collection_of(request.path)
+    body = json.loads(request.body) if request.body else None
+    name = request.path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
+    name = name or (body or {})["metadata"].get("name", "")
+    fields = {"method": request.method, "url": request.url, "headers": dict(request.headers), "body": body}
+    return Item.of(fields | {"key": f"{resource.plural}/{name}"})
+
+
+def request_of(item: Item) -> Request:
+    """Return the request that an item stands for."""
+    value = item.value
+    body = b"" if value["body"] is None else json.dumps(value["body"]).encode()
+    return Request.to(value["method"], value["url"], value["headers"], body)
+
+
+def storage_key(item: Item) -> str:
+    """Return the key of an object in etcd."""
+    return f"/registry/{item.collection}/{'' if item.collection == 'nodes' else f'{DEFAULT}/'}{item.name}"
+
+
+class Api:
+    """Serves requests about single objects."""
+
+    def __init__(self, bugs: Bugs) -> None:
+        self._store, self._events = Server.alone(), list[Event]()
+        self._server = ApiServer(storage.WatchCaches(self._store.store.revision), bugs=bugs)
+        storage.run(bootstrap(self._server, Context(timestamp(NOW), Random(0))), self._do)
+        self._handle(ACCOUNT.request())
+        self.serve = cache(self._renamed)
+        self._by_shape = cache(self._served)
+
+    def _renamed(self, request: Item, before: Item | None, token: str) -> Served:
+        """Serve a request about an object. If it creates a pod, that has this token."""
+        there, counts = {token: NEW}, Counter[str]()
+        for each in dict.fromkeys((*(before.tokens if before else ()), *request.tokens)):
+            kind = each.partition("-")[0]
+            there[each] = f"{kind}-{counts[kind]}"
+            counts[kind] += 1
+        code, body, after = self._by_shape(request.renamed(there), before and before.renamed(there))
+        back = {new: old for old, new in there.items()}
+        return Served(code, body.renamed(back), after and after.renamed(back))
+
+    def _served(self, request: Item, before: Item | None) -> Served:
+        """Store the object, serve the request, and take the outcome out of the store again."""
+        if before is not None:
+            value = before.value | {"metadata": before.value["metadata"] | {"resourceVersion": ""}}
+            self._do(PutRequest(storage_key(before).encode(), json.dumps(value).encode()))
+        self._events.clear()
+        version = f'"resourceVersion": "{self._store.store.revision}"'
+        response = self._handle(request_of(Item(request.text.replace(LATEST, version))))
+        token, after = NEW if before is None else before.uid, before
+        keys = {each.kv.key for each in self._events} | ({storage_key(before).encode()} if before else set())
+        assert len(keys) < 2, f"a request has changed several objects: {request.value['url']}"
+        if self._events:
+            last = self._events[-1]
+            after = None if last.type is EventType.DELETE else stored(json.loads(last.kv.value), token)
+        for key in keys:
+            self._do(DeleteRangeRequest(key))
+        is_status = response.body["kind"] == "Status"
+        return Served(response.code, Item.of(response.body) if is_status else stored(response.body, token), after)
+
+    def _handle(self, request: Request) -> Response:
+        return storage.run(self._server.handle(request, Context(timestamp(NOW), Random(0))), self._do)
+
+    def _do(self, request: StoreRequest) -> StoreResponse | StoreError:
+        applied = self._store.do(request, 0)
+        if applied.events:
+            self._server.caches.observe(applied.events, self._store.store.revision)
+            self._events += applied.events
+        return applied.answer

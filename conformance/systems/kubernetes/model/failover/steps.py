@@ -1,0 +1,225 @@
+"""The steps of the cluster without faults: syncs, what users do, and delays, which begin with a step and end with another one.
+
+A sync with a cache that is up to date sends all its requests in one step. For one of the `delays`, it stops before any request
+while others go on, or a controller misses a change of its objects, and later syncs with what it has.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cache, partial
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
+from kubeproof.conformance.systems.kubernetes.model.failover import state as states
+from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, Renaming
+from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, USER, Effect, Sync, Syncs, Task, concerned
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, NEW, OWNERS, Workload, image_of, of, template
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
+from kubeproof.conformance.systems.kubernetes.model.programs import LAG
+from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.controllers.pods import is_active
+
+FAULTS, DELAYS, DELETIONS, SCALINGS, UPDATES = "faults", "delays", "deletions", "scalings", "updates"
+SYNC, BEGIN, STALE, CATCH_UP, ARRIVE, EXIT = "sync", "begin a sync", "stale sync", "catch up", "late request", "exit"
+DISCONNECT, RECONNECT = "disconnect", "reconnect"
+A_USER = Task(USER)
+
+
+class Move(NamedTuple):
+    """A step to the state `after`, with what is needed to word it. All but `after` has the names of the state before.
+
+    `task` has acted, in the process of this `holder`. `begun` is a delay that begins with the step, and `ended` one that it has
+    used. A step that is `beyond` a bound is not taken.
+    """
+
+    name: str
+    after: State
+    task: Task = A_USER
+    effect: Effect | None = None
+    renaming: Renaming | None = None
+    holder: str = CURRENT
+    begun: Delay | None = None
+    ended: Delay | None = None
+    costs: str | None = None
+    beyond: str | None = None
+
+
+class Settings(NamedTuple):
+    """The cluster. Before a fault, the `keepers` besides the leaders can have old states of objects.
+
+    `allowed` are the budgets that are not 0 from the start.
+    """
+
+    workload: Workload
+    nodes: int
+    replicas: int
+    lag: int
+    has_symmetry: bool
+    keepers: tuple[str, ...]
+    allowed: frozenset[str]
+
+
+class Steps:
+    """Makes the moves of states."""
+
+    def __init__(self, settings: Settings, bugs: Bugs) -> None:
+        self.settings, self.syncs = settings, Syncs(bugs, has_symmetry=settings.has_symmetry)
+        self._carried = cache(self._carry)
+        self._missable, self._wishes, self.prefixes = cache(_missable), cache(self._operations), cache(self._prefixes)
+
+    def first_objects(self) -> Items:
+        """Return the nodes and the workload, whose pods run if it is going to be updated."""
+        workload, items = self.settings.workload, Items()
+        status = {"allocatable": CAPACITY, "conditions": READY}
+        requests = [new(workload.resource, NAME, spec=workload.spec(self.settings.replicas))]
+        for name in [f"node-{number}" for number in range(self.settings.nodes)]:
+            # Admission taints a new node as not ready, until a controller has seen that it is.
+            requests += [new(NODES, name, "", status=status), send("PATCH", NODES.path("", name), {"spec": {"taints": None}})]
+        for request in requests:
+            effect = self.syncs.sent(items, item_of(request.request()))
+            assert effect.changed, effect.exchanges
+            items = effect.items
+        while workload.rolls and (syncs := self.syncs.fresh(items)):
+            items = syncs[0].effect.items
+        return items
+
+    def moves(self, state: State) -> Iterator[Move]:
+        """Yield the moves of a state that are no faults of the control plane."""
+        for sync in self.possible(state):
+            yield from self.with_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
+            if state.left.delays:
+                for effect, rest in self.prefixes(state.items, sync):
+                    yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+        for delay in state.delays:
+            yield from self._of_delay(state, delay)
+        for name, costs, effect in self._wishes(state.items):
+            after = state if costs is None or costs == UPDATES else spent(state, costs)
+            if after is None:
+                yield Move(name, state, beyond=costs)
+            else:
+                yield from self.with_misses(state, Move(name, after, A_USER, effect, costs=costs))
+        if not state.left.delays:
+            yield Move(BEGIN, state, beyond=DELAYS)
+
+    def possible(self, state: State) -> list[Sync] | tuple[Sync, ...]:
+        """Return the syncs that the processes in charge can begin with a cache that is up to date."""
+        syncs = self.syncs.fresh(state.items)
+        return [each for each in syncs if not any(one.blocks(each.task) for one in state.delays)] if state.delays else syncs
+
+    def taken(self, move: Move, kept: Delay | None = None) -> Move:
+        """Complete a move: apply its effect to `after`. Like `kept`, requests that it has `begun` follow its own writes."""
+        state, effect, begun = move.after, move.effect, move.begun
+        assert effect is not None
+        delays, left, renaming = state.delays, state.left, effect.renaming
+        if begun is not None:
+            left = left._replace(delays=left.delays - 1)
+            delays, kept = (delays, begun) if begun.is_in_flight else ((*delays, begun), kept)
+        beyond = None
+        if delays or kept:
+            delays, renaming, beyond = self._carried(delays, kept, effect)
+        past = state.past._replace(successes=state.past.successes + effect.successes) if effect.successes else state.past
+        after = State(effect.items, delays, left, past, effect.breaches)
+        return Move(move.name, after, move.task, effect, renaming, move.holder, begun, move.ended, move.costs, beyond)
+
+    def with_misses(
+        self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
+    ) -> Iterator[Move]:
+        """Yield a move, and the same one for each cache that can miss its changes."""
+        yield self.taken(move, kept)
+        if not move.after.left.delays:
+            return
+        holders = (
+            CURRENT,
+            *([FORMER] if MANAGER in state.past.former else []),
+            *(self.settings.keepers if state.left.faults else ()),
+        )
+        for task, collection, items in self._missable(state.items, move.effect):
+            for holder in holders:
+                is_own = holder == move.holder and task == move.task and collection in awaited
+                is_busy = any(each.holder == holder and each.task == task for each in state.delays)
+                if holder != BACKUP and not is_own and not is_busy:
+                    yield self.taken(move._replace(begun=Delay(holder, task, collection, items)), kept)
+        if BACKUP in holders and move.effect and move.effect.exchanges and all(each.holder != BACKUP for each in state.delays):
+            yield self.taken(move._replace(begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
+
+    def _carry(
+        self, delays: tuple[Delay, ...], kept: Delay | None, effect: Effect
+    ) -> tuple[tuple[Delay, ...], Renaming, str | None]:
+        """Return the delays after an effect that can still change something, the renaming, and the bound that they exceed."""
+        delays = (*[states.outdated(each, effect) for each in delays], *([kept] if kept else []))
+        carry = partial(states.carried, effect=effect, has_symmetry=self.settings.has_symmetry)
+        named, renaming = carry(tuple(sorted(delays, key=lambda each: each[:3])))
+        missed = [0 if each.is_in_flight else states.missed(each, effect.items) for each in named]
+        return named, renaming, LAG if max(missed) > self.settings.lag else None
+
+    def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
+        """Yield the moves that use a delay, or end it."""
+        if delay.holder not in (CURRENT, FORMER, NETWORK):
+            return
+        without = state._replace(delays=tuple([each for each in state.delays if each is not delay]))
+        move = Move(ARRIVE, without, delay.task, holder=delay.holder, ended=delay)
+        if delay.is_in_flight:
+            effect = self.syncs.sent(state.items, delay.items[0])
+            goes_on = delay.items[1:] and effect.exchanges[0].served.code < 400
+            rest = delay._replace(items=delay.items[1:]) if goes_on else None
+            yield from self.with_misses(state, move._replace(effect=effect), frozenset(OWNERS) | {"pods"}, rest)
+        else:
+            for sync in self.syncs.stale(state.items, delay.task, delay.collection, delay.items):
+                # A delay is good for one sync, unless the controller fails to wait for its own writes.
+                has_written = any(key.startswith(f"{delay.collection}/") for key in sync.effect.changed)
+                after = state if has_written and delay.collection not in sync.awaited else without
+                yield from self.with_misses(state, move._replace(name=STALE, after=after, effect=sync.effect), sync.awaited)
+        if delay.holder == FORMER or not delay.is_in_flight:
+            name = EXIT if delay.is_in_flight else CATCH_UP
+            yield self.taken(move._replace(name=name, effect=self.syncs.effect(state.items, ())))
+
+    def _prefixes(self, items: Items, sync: Sync) -> list[tuple[Effect, Items]]:
+        """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
+        exchanges, outside = sync.effect.exchanges, sync.effect.outside
+        writes = [number for number, each in enumerate(exchanges) if each.has_changed]
+        requests = [states.postponed(each) for each in exchanges]
+        return [(self.syncs.effect(items, exchanges[:at], outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
+
+    def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
+        """Return what users and the network of the nodes can do: the name, the budget, and the effect."""
+        workload, replicas = self.settings.workload, self.settings.replicas
+        own, path = workload.own(items).value, workload.resource.path(DEFAULT, NAME)
+        pods = [each for each in of(items, "pods") if is_active(each.value)]
+        requests = [("delete pod", DELETIONS, send("DELETE", PODS.path(DEFAULT, each.name))) for each in pods]
+        if workload.rolls and image_of(own["spec"]["template"]) != NEW:
+            requests.append(("update", UPDATES, send("PATCH", path, {"spec": {"template": template(NEW)}})))
+        counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.count]]
+        requests += [("scale", SCALINGS, send("PATCH", path, {"spec": {workload.count: each}})) for each in counts]
+        found: list[tuple[str, str | None, Effect]] = [
+            (name, costs, self.syncs.sent(items, item_of(sent.request())))
+            for name, costs, sent in requests
+            if costs == UPDATES or costs in self.settings.allowed
+        ]
+        for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
+            outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
+            name, costs, change = (RECONNECT, None, (outage, None)) if outage in items else (DISCONNECT, OUTAGES, (None, outage))
+            found.append((name, costs, self.syncs.effect(items, (), (change,))))
+        return found
+
+
+def spent(state: State, budget: str) -> State | None:
+    """Return the state with one less of a budget, None if it is used up."""
+    left: int = getattr(state.left, budget)
+    return state._replace(left=state.left._replace(**{budget: left - 1})) if left else None
+
+
+def _missable(items: Items, effect: Effect) -> list[tuple[Task, str, Items]]:
+    """Return the tasks and collections whose objects an effect changes, each with these objects before."""
+    changed = [one for each in effect.exchanges if each.has_changed for one in (each.before, each.served.after) if one]
+    tasks = [Task(each.collection, each.name) for each in items if each.collection in OWNERS]
+    return [
+        (task, collection, concerned(items, task, collection))
+        for task in tasks
+        for collection in OWNERS[task.kind].collections
+        if concerned(changed, task, collection)
+    ]

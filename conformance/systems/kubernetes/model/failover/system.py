@@ -1,0 +1,139 @@
+"""The settings of `kubeproof explore failover`, and the system that they describe."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property, partial
+
+from kubeproof.conformance.explore.system import Event, Message, Model, Step
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
+from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS, Properties
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import FAULTS, UPDATES, Move, Settings, Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
+from kubeproof.conformance.systems.kubernetes.model.programs import LAG
+from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.informer import NEWEST_STATE, after_a_break, at_the_start
+from kubeproof.impl.scheduler.bugs import AS_RELEASED
+from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
+
+OF_CACHES = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
+"""Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
+
+
+class Cluster:
+    """The whole cluster as a single component. The argument of an event is the number of its move."""
+
+    def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
+        self._steps, self._faults, self._left = steps, faults, left
+        self._last: tuple[State | None, list[Move]] = None, []
+
+    @cached_property
+    def _first(self) -> State:
+        return State(self._steps.first_objects(), (), self._left)
+
+    def initial(self) -> tuple[State]:
+        """Return the first state, in which the leaders are elected."""
+        return (self._first,)
+
+    def moves(self, state: State) -> list[Move]:
+        """Return all that can happen in a state."""
+        last, moves = self._last
+        if state is not last:
+            moves = [*self._steps.moves(state), *self._faults.moves(state)]
+            self._last = state, moves
+        return moves
+
+    def events(self, _component: int, state: State) -> list[Event]:
+        """Return an event for each move."""
+        return [Event(move.name, number, move.costs) for number, move in enumerate(self.moves(state))]
+
+    def step(self, _component: int, state: State, event: Event) -> Step:
+        """Take a move."""
+        move = self.moves(state)[event.argument]  # type: ignore[call-overload]
+        return Step(move.after, beyond=move.beyond)
+
+    def receive(self, _component: int, _state: State, _message: Message) -> None:
+        """Accept no message, as there are none."""
+
+
+def model(
+    masters: int = 3,
+    nodes: int = 2,
+    replicas: int = 1,
+    faults: int = 1,
+    deletions: int = 0,
+    scalings: int = 0,
+    lag: int = 0,
+    fault: str = "crash",
+    symmetry: bool = True,
+    every_order: bool = False,
+    bugs: Sequence[str] = (),
+    workload: str = "replicaset",
+    etcd: str = "stacked",
+    delays: int = 1,
+    outages: int = 0,
+) -> Model:
+    """Build the model. docs/failover.md explains the settings."""
+    require_known("bugs", bugs, KNOWN_BUGS)
+    if replicas + bool(scalings) > nodes:
+        problem = "expected at most the number of nodes, of which each has room for one pod; with scalings, one less"
+        raise InvalidInput("size.replicas", None, problem)
+    pods = replicas + bool(scalings)
+    lag = max(lag, pods) if lag else pods + 1
+    if every_order or OF_CACHES.intersection(bugs):
+        from kubeproof.conformance.systems.kubernetes.model.failover import informers
+
+        if workload != "replicaset" or fault not in informers.FAULTS or outages:
+            field = "options.every_order" if every_order else "bugs"
+            cause = "with every_order" if every_order else f"with the bug {min(OF_CACHES.intersection(bugs))}"
+            raise InvalidInput(
+                field, None, f"expected workload=replicaset, outages=0 and a fault of {', '.join(informers.FAULTS)} {cause}"
+            )
+        sizes = masters, nodes, replicas, faults, deletions, scalings, lag
+        return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs)
+    on, is_of_nodes = Bugs(bugs), fault == of_faults.NODE
+    left = Left(faults, delays, deletions, scalings, outages + faults * is_of_nodes)
+    may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
+    keepers = (*([BACKUP] if may_restore else []), *([REPLICA] if _goes_back(on.of(ClientBugs()), fault, masters) else []))
+    allowed = frozenset([name for name, count in left._asdict().items() if count])
+    steps = Steps(Settings(WORKLOADS[workload], nodes, replicas, lag, symmetry, keepers, allowed), on)
+    cluster, properties = Cluster(steps, Faults(steps, fault, masters, etcd), left), Properties(WORKLOADS[workload], replicas)
+    may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
+    budgets = (*left._fields, UPDATES)
+    return Model(
+        cluster,
+        ("cluster",),
+        messages_max=0,
+        budgets=dict.fromkeys(budgets),
+        always=properties.guarantees(),
+        observable=properties.hazards(may_stop=may_stop),
+        recoverable=(properties.convergence(budgets),),
+        bounds={**left._asdict(), LAG: lag},
+        set_by={OUTAGES: FAULTS} if is_of_nodes and not outages else {},
+        preventions=PREVENTIONS,
+        describe=describe,
+        narrate=partial(narrate, cluster.moves, masters, etcd),
+        is_whole=True,
+    )
+
+
+vars(model)["choices"] = {"fault": of_faults.NAMES, "workload": tuple(WORKLOADS), "etcd": of_faults.TOPOLOGIES}
+
+
+def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:
+    """Whether a client that lists again after the fault accepts the state of an API server that lags."""
+    restarts, reconnects = (
+        fault in (of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION, of_faults.MACHINE),
+        fault in (of_faults.API_SERVER, of_faults.MACHINE),
+    )
+    return masters > 1 and (
+        (restarts and at_the_start(bugs) != NEWEST_STATE) or (reconnects and after_a_break(bugs) != NEWEST_STATE)
+    )

@@ -1,0 +1,103 @@
+"""Failover of workloads: each guarantee has a bug that violates it, and each hazard a Run that replays."""
+
+from __future__ import annotations
+
+import io
+import json
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.cli.junit import write_junit
+from kubeproof.conformance.cli.sarif import write_sarif
+from kubeproof.conformance.explore.explorer import Broken, Exploration
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.report.exploration import exploration_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.systems.kubernetes.model.failover import model
+
+
+def explored(**settings: Any) -> WholeExploration:
+    exploration = WholeExploration(model(**settings), Limits())
+    exploration.run()
+    return exploration
+
+
+@pytest.mark.parametrize(
+    ("guarantee", "bug", "settings"),
+    [
+        ("bound_once", "bound_pods_bound_again", {"fault": "pause"}),
+        ("no_lost_write", "uid_of_deletion_ignored", {"fault": "pause", "workload": "statefulset", "deletions": 1}),
+        ("one_pod_per_ordinal", "evicted_pods_forgotten", {"fault": "node", "workload": "statefulset"}),
+        ("no_lost_pod", "containers_forgotten", {"fault": "restore", "workload": "statefulset"}),
+    ],
+)
+def test_a_bug_violates_each_guarantee(guarantee: str, bug: str, settings: dict[str, Any]) -> None:
+    explored(**settings)
+    with pytest.raises(Broken, match=guarantee):
+        explored(**settings, bugs=[bug])
+
+
+@pytest.mark.parametrize(
+    ("settings", "hazards"),
+    [
+        ({"fault": "crash", "nodes": 1, "bugs": ["own_writes_not_awaited"]}, {"more_pods"}),
+        ({"fault": "crash", "replicas": 2}, set()),
+        ({"fault": "pause"}, {"two_leaders", "more_pods"}),
+        ({"fault": "pause", "replicas": 2}, {"two_leaders", "more_pods", "overcommitted_node"}),
+    ],
+)
+def test_the_hazards_are_those_of_the_model_with_informers(settings: dict[str, Any], hazards: set[str]) -> None:
+    """test_failover.py finds the same there."""
+    assert explored(masters=2, **settings).witnessed.keys() == hazards
+
+
+@pytest.mark.parametrize(("masters", "etcd", "stops"), [(3, "stacked", False), (2, "stacked", True), (2, "external", False)])
+def test_a_lost_machine_stops_the_cluster_only_with_the_quorum(masters: int, etcd: str, stops: bool) -> None:
+    assert ("outage" in explored(fault="machine", masters=masters, etcd=etcd).witnessed) == stops
+
+
+def test_symmetry_changes_no_shortest_path() -> None:
+    found, plain = (explored(fault="pause", replicas=2, symmetry=each) for each in (True, False))
+    assert found.witnessed == plain.witnessed
+    assert found.statistics.distinct < plain.statistics.distinct
+
+
+def test_the_compiled_search_visits_the_same_states() -> None:
+    compiled = Exploration(model(fault="pause"), Limits())
+    compiled.run()
+    found = explored(fault="pause")
+    assert (found.statistics, found.witnessed) == (compiled.statistics, compiled.witnessed)
+
+
+def test_hazards_are_reported_with_runs_that_replay() -> None:
+    result = explore("failover", ["fault=pause", "deletions=0"], Limits())
+    assert result.verdict is Verdict.HOLDS
+    assert exploration_lines(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
+    sarif, junit = io.BytesIO(), io.BytesIO()
+    write_sarif(sarif, [result])
+    write_junit(junit, [result])
+    assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == [
+        "hazard/more_pods",
+        "hazard/two_leaders",
+    ]
+    assert b"prevented by: a ResourceQuota" in junit.getvalue()
+    surplus = result.as_json()["observable"][0]  # type: ignore[index]
+    assert replay(surplus["run"], Limits()).verdict is Verdict.HOLDS
+
+
+def test_a_forbidden_hazard_is_a_violation() -> None:
+    result = explore("failover", ["fault=pause"], Limits(), How(forbids=("two_leaders",)))
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "two_leaders")
+    assert result.details["at"] == {"actor": "controller-manager-0", "step": 1, "line": 2}
+    assert replay(str(result.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
+    with pytest.raises(InvalidInput, match="two_leaders"):
+        explore("failover", [], Limits(), How(forbids=("two_leader",)))
+
+
+def test_the_steps_of_small_clusters_are_sentences() -> None:
+    evidence = explore("api-lost-update", [], Limits()).as_json()["evidence"]
+    assert all("Lease l" in each["what"] for each in evidence)  # type: ignore[attr-defined]
