@@ -53,7 +53,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--ignore-unknown-fields", is_flag=True, help="Name unknown fields and omit them, instead of rejecting the input.")
 @click.option("--seed", type=int, default=0, metavar="S", help="For the random walks that follow an unfinished search.")
 @click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Write a Run of each violation to DIR.")
-@click.option("--suggestions/--no-suggestions", default=True, help="Search for small changes that fix each violation.")
+@click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
 @click.option("--verbose", is_flag=True, help="Print every violation in full.")
 @click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
 @cluster_option
@@ -62,7 +62,7 @@ def manifests(
     always: Sequence[str],
     eventually: Sequence[str],
     out: str | None,
-    suggestions: bool,
+    no_suggestions: bool,
     verbose: bool,
     jobs: int | None,
     cluster: Cluster | None,
@@ -93,7 +93,7 @@ def manifests(
         executor = cluster or processes(jobs or available_processors())
         with _progress() as show:
             return results_of(
-                wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=suggestions
+                wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
             )
 
     return report.work(event_jobs(wanted.subject, results, as_json=report.as_json, verbose=verbose))
