@@ -93,6 +93,8 @@ def _advice(violations: Sequence[Item], is_told: bool) -> list[str]:
     texts = [*dict.fromkeys(_with_drawback(each) for violation in violations for each in violation["suggestions"])]
     if not texts and violations[0]["suggestions_complete"]:
         return ["fix: none of the small changes that were explored holds"] if is_told else []
+    if not texts and is_told and violations[0]["suggestions_complete"] is False:
+        return ["fix: none was found before a limit ended the search for one"]
     return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts[: None if is_told else 1])]
 
 

@@ -139,7 +139,10 @@ class Judge:
         for name, numbers in (("available", promise.services), (SINGLE_REPLICA, promise.single_services)):
             for number in [each for each in numbers if not ready(each)]:
                 ref = ref_of(group.services[number])
-                broken.append(Violation(name, ref, (), f"{ref} has no ready pod"))
+                selector = group.services[number]["spec"]["selector"]
+                is_new = self._world.inventory.old_selectors.get(ref, selector) != selector
+                labels = ",".join([f"{key}={value}" for key, value in selector.items()])
+                broken.append(Violation(name, ref, (), f"{ref} has no ready pod" + f" for its new selector {labels}" * is_new))
         for number, required in promise.budgets:
             if (healthy := ready(len(group.services) + number)) < required:
                 ref = ref_of(group.budgets[number])
@@ -165,7 +168,9 @@ class Judge:
             return ""
         living = [pod for pod, place in pods if world.hosts.phase(state, place) < DEAD]
         new = sum(pod & PHASE == AVAILABLE and world.templates.of(pod).source == source for pod in living)
-        replicas = spec.get("replicas", len(living) + bool(rejection))
+        # A DaemonSet wants one pod on each node, where a surge may have put two.
+        nodes = {place for _, place in pods if world.hosts.phase(state, place) < DEAD}
+        replicas = spec.get("replicas", len(nodes) + (bool(rejection) and len(nodes) == len(living)))
         wanted = max(0, replicas - (strategy.get("rollingUpdate") or {}).get("partition", 0))
         if new < wanted:
             return f"the rollout of {ref} stops with {new} of {counted(wanted, 'pod')} new and available"

@@ -110,7 +110,7 @@ class _Reporter:
             with replacing(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 runs.write(file, source, self.problem, counterexample, places)
-        suggestions, is_complete = self.adviser.suggest(counterexample, self._where) if self.adviser else ([], False)
+        suggestions, is_complete = self.adviser.suggest(counterexample, self._where) if self.adviser else ([], None)
         advice = {"suggestions": suggestions, "suggestions_complete": is_complete}
         return {**incident(counterexample, places), "counterexample": run, **advice}
 

@@ -169,7 +169,7 @@ def _selecting_nothing(objects: Sequence[Found]) -> Iterator[str]:
         if each.kind.name == "Service":  # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
             selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
         if not any(map(selector_of(selector).matches, labels.get(each.ref.namespace, ()))):
-            yield f"{each.origin}: {each.ref} selects no pod in the namespace {each.ref.namespace}, so it is not checked"
+            yield f"{each.origin}: {each.ref} selects no pod in the namespace {each.ref.namespace} of these manifests"
 
 
 def _omitted(decoder: Decoder) -> Iterator[str]:

@@ -179,6 +179,13 @@ def test_a_single_replica_is_a_note_unless_asked_for() -> None:
     assert outcome(Problem(objects, single_replicas=True), "drain").properties["available"] == "violated"
 
 
+def test_a_new_selector_applies_before_the_new_pods_are_ready() -> None:
+    old, service = (*b.nodes(2), b.workload("web", 2), b.service("web")), b.service("web")
+    service["spec"]["selector"] = {"tier": "front"}
+    (found,) = outcome(Problem((*old[:-1], service), old), "rollout").counterexamples
+    assert found.violation.message == "Service web has no ready pod for its new selector tier=front"
+
+
 def test_invariants_hold_always_or_at_rest() -> None:
     invariants = (
         Invariant("few", "always", lambda objects: len(objects("pods")) <= 2),
