@@ -109,7 +109,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     """Take the steps of a Run again. Raises Different if one is impossible or has another effect, and InvalidInput."""
     options = _converted(path, 1, run.header.options, _Options, "options")
     objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: []}
-    recorded = []
+    recorded: list[tuple[int, Event]] = []
     for line, event in run.numbered():
         limits.check()
         if event.action in objects and not recorded:
@@ -155,7 +155,7 @@ def _events(counterexample: Counterexample) -> Iterator[Event]:
     first = {SENTENCE: f"{len(before.nodes)} nodes, {len(before.pods)} pods"}
     yield Event(action=START, actor="input", args=first, state=_state(Placement((), ()), before))
     for step in counterexample.steps:
-        arguments = {"stage": step.stage, "key": step.key, "writes": [*map(_write, step.writes)], SENTENCE: told(step)}
+        arguments: Json = {"stage": step.stage, "key": step.key, "writes": [*map(_write, step.writes)], SENTENCE: told(step)}
         yield Event(action=STEP, actor=step.actor, args=arguments, state=_state(before, step.placement))
         before = step.placement
     violation = counterexample.violation
