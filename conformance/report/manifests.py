@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, cast
 
@@ -78,7 +79,9 @@ def _incidents(violations: Sequence[Item], verbose: bool) -> Iterator[str]:
         told += [first["property"]] * is_told
         body = [*map(_place, first["places"]), *_story(first, verbose)] if is_told else [*map(_place, first["places"][:1])]
         body += _advice(alike, is_told)
-        body += [f"replay: kubeproof replay {first['counterexample']}"] if is_told and first["counterexample"] else []
+        body += (
+            [f"replay: kubeproof replay {shlex.quote(first['counterexample'])}"] if is_told and first["counterexample"] else []
+        )
         yield from (f"  {line}" for line in body)
 
 

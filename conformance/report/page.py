@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
+from shlex import quote
 from typing import Any, BinaryIO, NamedTuple, cast
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
@@ -60,7 +61,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
     functions = {each.__name__: each for each in (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text)}
-    functions |= {"hazards": hazards, "summary_of": summary_of}
+    functions |= {"hazards": hazards, "summary_of": summary_of, "quote": quote}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 

@@ -84,7 +84,7 @@ def changes(before: Placement, after: Placement) -> Json:
 def told(step: Step) -> str:
     """Return the sentence of a step, with all its writes."""
     actor = ACTORS.get(step.actor, f"the {step.actor.replace('-', ' ')}")
-    clauses = []
+    clauses: list[str] = []
     for is_done, group in groupby(step.writes, lambda write: _done(write) is not None):
         writes = [*group]
         clauses += [sentences.sentence(actor, filter(None, map(_done, writes)))] if is_done else _happenings(writes)
