@@ -37,6 +37,14 @@ TESTS_PER_PROCESSOR = 4
 """A test mostly waits: for the operator's timers, and to be sure that it has converged."""
 
 
+def _is_starved(record: Record) -> bool:
+    """Whether the leader has exited because it could not renew its Lease, in the words of client-go and controller-runtime.
+
+    No fault delays a renewal, so the machine was too busy for the harness to respond, and the run says nothing of the operator.
+    """
+    return record.ending.reason == "exit" and bool(re.search("leader ?election lost", record.ending.message))
+
+
 class Campaign:
     """Runs the tests of an operator. What it has found is in its attributes, also after a limit has ended it."""
 
@@ -218,7 +226,7 @@ class Campaign:
 
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
         record = outcome.record
-        is_reached = happened(record) == entry.case.faults
+        is_reached = happened(record) == entry.case.faults and not _is_starved(record)
         if not happened(record) and entry.case.faults:
             self._without_fault(outcome)
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
@@ -270,7 +278,7 @@ class Campaign:
     def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         """The findings that are not accepted, and what remains of the test if there are none."""
         findings, notes = [], outcome.notes
-        if not outcome.is_clean:
+        if not outcome.is_clean and not _is_starved(outcome.record):
             findings, notes = Oracles(self.plan.steps, self.reference).check(outcome.record, outcome.broken)
         accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
         denied: Sequence[Denied] = outcome.record.denied

@@ -70,7 +70,7 @@ class Scripted:
                 break
         else:
             if run.exits:
-                ending = Ending("exit", 1, "the operator exits with 2: panic")
+                ending = Ending("exit", 1, f"the operator exits with 2: {run.log}")
             elif judge.expects(1, state) is False:
                 ending = Ending("unexpected-state", 1)
         states = ({}, state) if ending.reason in ("completed", "unexpected-state") else ({},)
@@ -178,7 +178,7 @@ def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:
 
 
 def test_an_exit_is_bad_input_without_a_fault_and_a_violation_with_one(scripted: Any) -> None:
-    scripted(lambda *_: Run(exits=True))
+    scripted(lambda *_: Run(exits=True, log="panic"))
     with pytest.raises(InvalidInput, match=r"plan.yaml:3: without any fault, the operator exits with 2: panic"):
         result()
     scripted(lambda name, *_: Run(exits=name.startswith("reject")))
@@ -274,3 +274,10 @@ def test_the_configuration_names_the_command(scripted: Any) -> None:
     for arguments in (["verify"], ["operator", "./plan.yaml"]):
         code, printed = command(*arguments, "--json")
         assert (code, json.loads(printed)["groups"][0]["replay"].partition(" --patience ")[2]) == (1, "2 -- manager 'a b'")
+
+
+@pytest.mark.parametrize(("losses", "verdict"), [(2, "holds"), (9, "unknown")])
+def test_a_lease_that_a_busy_machine_has_lost_is_no_violation(scripted: Any, losses: int, verdict: str) -> None:
+    scripted(lambda name, count, _: Run(exits=name == KILL and count < losses, log="leader election lost"))
+    found = result()
+    assert (found.verdict, found.groups) == (verdict, [])
