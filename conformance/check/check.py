@@ -62,6 +62,8 @@ def check_file(
     def recognised() -> tuple[str, Open]:
         if Path(path).is_dir():
             folder = _recognise_folder(path, format_)
+            if model is not None and folder.with_model is not None:
+                folder = folder.with_model(model)
             return folder.name, partial(folder.judge, Path(path), limits, **_keywords(path, folder, invariants))
         row, first, blocks = _recognise(path, format_, limits)
         keywords = _keywords(path, row, invariants)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from kubeproof.conformance.histories.append_log import AppendLog
 from kubeproof.conformance.histories.history import History
 from kubeproof.conformance.histories.model import CasRegister, KeyValue, Model, Register
+from kubeproof.conformance.histories.mutex import Mutex
 from kubeproof.conformance.histories.transactions import Transactions
+from kubeproof.conformance.histories.versioned_register import VersionedRegister
 
 MODELS: dict[str, Model] = {
     "register": Register(),
@@ -13,6 +15,8 @@ MODELS: dict[str, Model] = {
     "key-value": KeyValue(),
     "append-log": AppendLog(),
     "transactions": Transactions(),
+    "mutex": Mutex(),
+    "versioned-register": VersionedRegister(),
 }
 
 

@@ -141,13 +141,14 @@ class WholeFormat(NamedTuple):
 
 
 class FolderFormat(NamedTuple):
-    """The row of a format whose recordings are folders."""
+    """The row of a format whose recordings are folders. `with_model` is as in WholeFormat."""
 
     name: str
     recognises: Callable[[Path], bool]
     judge: Callable[[Path, Limits], Judged]
     contains: str
     takes_invariants: bool = False
+    with_model: Callable[[Any], FolderFormat] | None = None
 
 
 AnyFormat = Format | WholeFormat | FolderFormat

@@ -6,9 +6,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.histories import mutex
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
 from kubeproof.conformance.histories.known import MODELS, model_for
 from kubeproof.conformance.histories.model import Model, shown
@@ -17,18 +18,20 @@ from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
 from kubeproof.conformance.systems.jepsen.values import exact
 
 TYPES = ("invoke", "ok", "fail", "info")
+READS = ("read", "get")
 WRITES = ("write", "put", "append", "cas")
 """The functions whose completion repeats their arguments."""
 
 
 class Entry(NamedTuple):
-    """An entry. `value` are the arguments of an invocation, or the result."""
+    """An entry. `value` are the arguments of an invocation, or the result. Only a versioned register has a `version`."""
 
     line: int
     process: int
     type: str
     function: str
     value: Any
+    version: int | None = None
 
 
 # ---- Jepsen's own log: process, type, function and value, separated by tabs
@@ -60,10 +63,15 @@ def logged_entries(path: str, text: str) -> Iterator[Entry]:
 
 def edn_entries(path: str, text: str) -> Iterator[Entry]:
     """The entries of a history in EDN. Those of the nemesis are skipped."""
+    return entries_of(path, text, read(text))
+
+
+def entries_of(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Iterator[Entry]:
+    """The entries that the values of a text are, which come with their positions."""
     line = 1
     passed = 0
     try:
-        for at, value in read(text):
+        for at, value in values:
             line += text.count("\n", passed, at)
             passed = at
             if not isinstance(value, Map):
@@ -81,6 +89,9 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
     function: Any = value.get(Keyword("f"))
     if isinstance(process, Keyword):
         return None
+    result = value.get(Keyword("value"))
+    if function is None and (type_ in ("fail", "info") or _is_transaction(result)):  # Elle needs no :f
+        function = Keyword("txn")
     for name, seen, is_right in (
         ("process", process, type(process) is int),
         ("type", type_, type_ in TYPES),
@@ -89,16 +100,19 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
         if not is_right:
             expected = {"process": "a number", "type": "one of :invoke, :ok, :fail, :info", "f": "a keyword"}[name]
             raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(repr(seen))}")
-    result = value.get(Keyword("value"))
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)
 
 
+def _is_transaction(value: Any) -> bool:
+    return isinstance(value, tuple) and all(isinstance(each, tuple) and len(each) == 3 for each in value)
+
+
 # ---- operations
 
 
-def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False) -> list[Operation]:
+def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False, has_versions: bool = False) -> list[Operation]:
     """The operations of all processes. Those that failed have not happened, and are omitted.
 
     A custom model gets Python's own values, and decides itself what the value of a completion means.
@@ -106,7 +120,9 @@ def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = Fals
     found: list[Operation] = []
     pending: dict[int, tuple[Entry, int]] = {}
     all_entries = list(entries if is_custom else map(_with_exact_value, entries))
-    is_keyed = any(_is_keyed(each) for each in all_entries)
+    is_keyed = has_versions or any(map(_is_keyed, all_entries)) or (not is_custom and _are_all_keyed(all_entries))
+    if not is_custom and (is_keyed or not any(map(_has_key_as_argument, all_entries))):
+        all_entries = [_without_result(path, each, is_keyed) for each in all_entries]
     for position, entry in enumerate(all_entries):
         invoked = pending.pop(entry.process, None)
         if invoked is not None:
@@ -117,6 +133,7 @@ def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = Fals
                 if not is_custom:
                     _require_same_arguments(path, invocation, entry, is_keyed)
                 answer = True if entry.function == "cas" else _key_and_value(path, entry, is_keyed)[1]
+                answer = (entry.version, answer) if has_versions else answer
                 found.append(_operation(path, invocation, is_keyed, called, answer, position))
             elif entry.type != "fail":  # an invocation means that the process has died without a word
                 found.append(_operation(path, invocation, is_keyed, called))
@@ -156,16 +173,49 @@ def _without_reads(steps: Any) -> Any:
     return [each[:2] if isinstance(each, tuple) and each[:1] == ("r",) else each for each in steps]
 
 
+def is_pair(value: Any) -> bool:
+    """Whether the value is a vector of two."""
+    return isinstance(value, tuple) and len(value) == 2
+
+
 def _is_keyed(entry: Entry) -> bool:
     """Whether values are pairs of a key and a value: an invoked read has no value yet."""
-    is_pair = isinstance(entry.value, tuple) and len(entry.value) == 2
-    return entry.type == "invoke" and entry.function in ("read", "get") and is_pair and entry.value[1] is None
+    return entry.type == "invoke" and entry.function in READS and is_pair(entry.value) and entry.value[1] is None
+
+
+def _are_all_keyed(entries: Sequence[Entry]) -> bool:
+    """Whether every invocation has the form `[key value]`, which decides where no read shows it."""
+    return all(
+        is_pair(each.value)
+        and not isinstance(each.value[0], tuple)
+        and (each.function != "cas" or (each.value[0] is not None and is_pair(each.value[1])))
+        for each in entries
+        if each.type == "invoke"
+    )
+
+
+def _has_key_as_argument(entry: Entry) -> bool:
+    """Whether an update names a key. If values are no pairs otherwise, that of an invoked read is a key, too, and no result."""
+    count = len(entry.value) if isinstance(entry.value, tuple) else 1
+    return entry.type == "invoke" and (entry.function, count) in (("write", 2), ("cas", 3), ("delete", 1))
+
+
+def _without_result(path: str, entry: Entry, is_keyed: bool) -> Entry:
+    """The entry without the result that Knossos copies into the invocation of a read."""
+    if entry.type != "invoke" or (is_keyed and not is_pair(entry.value)):
+        return entry
+    key, value = _key_and_value(path, entry, is_keyed)
+    if entry.function in mutex.FUNCTIONS and value is not None:  # it could name the lock as well as its holder
+        raise InvalidInput(path, entry.line, f":value: expected nil or [lock nil], got {shortened(shown(entry.value))}")
+    if entry.function == "read" or (entry.function == "get" and is_keyed):
+        return entry._replace(value=(*key, None) if is_keyed else None)
+    return entry
 
 
 def _key_and_value(path: str, entry: Entry, is_keyed: bool) -> tuple[tuple[Any, ...], Any]:
     if not is_keyed:
         return (), entry.value
-    if not isinstance(entry.value, tuple) or len(entry.value) != 2:
+    if not is_pair(entry.value):
         raise InvalidInput(path, entry.line, f":value: expected a key and a value, got {shortened(str(entry.value))}")
     return (entry.value[0],), entry.value[1]
 

@@ -9,6 +9,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.systems.jepsen.check import ISOLATION
 
 LOG = """INFO  jepsen.util - 0\t:invoke\t:write\t1
 some other line
@@ -52,7 +53,7 @@ def checked(tmp_path: Path, text: str) -> Result:
 def test_histories(tmp_path: Path, text: str, format_: str, right: tuple[str, ...], wrong: tuple[str, ...], line: int) -> None:
     for value in right:
         result = checked(tmp_path, text.format(value))
-        assert (result.verdict, result.message, result.details["format"]) == ("holds", "", format_)
+        assert (result.verdict, result.message, result.details["format"]) == ("holds", ISOLATION if text is TXN else "", format_)
         assert result.details["properties"] == {"linearizable": "holds"}
     for value in wrong:
         result = checked(tmp_path, text.format(value))

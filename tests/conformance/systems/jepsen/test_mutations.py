@@ -26,7 +26,7 @@ FUNCTIONS = {"register": ("read", "write", "cas"), "log": ("get", "put", "append
 def apply(state: dict[str, Any], entry: dict[str, Any]) -> Any:
     """Run an invocation on the state. Returns the value of its completion, or REJECTED if a compare fails."""
     key, value = repr(entry.get("key")), entry.get("value")
-    match entry["f"]:
+    match entry.get("f", "txn"):
         case "read" | "get":
             return state.get(key, "" if entry["f"] == "get" else None)
         case "write" | "put":
@@ -57,7 +57,7 @@ class Entries(Model):
         now = json.loads(state)
         value = apply(now, request)
         if answer is not UNKNOWN:
-            is_omitted = answer.get("value") is None and request["f"] not in ("read", "get") and value is not REJECTED
+            is_omitted = answer.get("value") is None and request.get("f") not in ("read", "get") and value is not REJECTED
             if not is_omitted and repr(value) != repr(answer.get("value")):
                 return REJECTED
         return json.dumps(now, sort_keys=True)

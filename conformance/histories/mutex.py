@@ -1,0 +1,30 @@
+"""Locks, as Knossos' model `mutex` has them."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from typing import Any
+
+from kubeproof.conformance.histories.history import UNKNOWN
+from kubeproof.conformance.histories.model import REJECTED, Model, State, shown
+
+FUNCTIONS = ("acquire", "release")
+
+
+class Mutex(Model):
+    """`("acquire",)` needs a free lock, `("release",)` one that anybody holds. A second item names one of several locks."""
+
+    initial: State = False
+
+    def step(self, state: State, request: Any, answer: Any) -> State:  # noqa: ARG002
+        is_held = request[0] == "acquire"
+        return REJECTED if state == is_held else is_held
+
+    def partition(self, request: Any) -> Hashable:
+        return tuple(request[1:])
+
+    def takes(self, request: Any, answer: Any) -> bool:  # noqa: ARG002
+        return request[0] in FUNCTIONS and len(request) <= 2
+
+    def describe(self, request: Any, answer: Any) -> str:
+        return f"{request[0]}({', '.join(map(shown, request[1:]))}){' -> ?' if answer is UNKNOWN else ''}"

@@ -1,0 +1,61 @@
+"""Registers that count their updates, as the keys of etcd do in the workload `register` of jepsen-io/etcd."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import accumulate
+from typing import Any
+
+from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation, events_of
+from kubeproof.conformance.histories.model import REJECTED, KeyValue, Prune, State, shown
+
+
+class VersionedRegister(KeyValue):
+    """The requests are `read`, `write` and a successful `cas`, each with a key. A state is a version and a value.
+
+    A response has the version after the operation, and the value of a read. In it, None stands for unknown.
+    """
+
+    initial: State = (0, None)
+
+    def step(self, state: State, request: Any, answer: Any) -> State:
+        version, value = state
+        seen_version, seen = answer if isinstance(answer, tuple) else (None, None)
+        if request[0] == "read":
+            is_right = seen in (None, value)
+        else:
+            is_right = request[0] == "write" or request[2] == value
+            version, value = version + 1, request[-1]
+        return (version, value) if is_right and seen_version in (None, version) else REJECTED
+
+    def look_ahead(self, history: History) -> Prune | None:
+        """Versions only grow, so none is above that which a later call finds. This bounds the updates without a response."""
+        events = events_of(history)
+        found = [NEVER if is_return else _version_found(history[index]) for index, is_return in events]
+        highest = [*accumulate(reversed(found), min)][::-1]
+        for position, (index, is_return) in enumerate(events):
+            if is_return:  # the search goes no further than to the operation that returns
+                highest[position] = min(highest[position], _version_found(history[index]) + 1)
+
+        def prune(state: State, position: int, _reads: Iterable[int]) -> State:
+            return REJECTED if state[0] > highest[position] else state
+
+        return prune
+
+    def takes(self, request: Any, answer: Any) -> bool:
+        return request[0] != "delete" and super().takes(request, answer)
+
+    def describe(self, request: Any, answer: Any) -> str:
+        call = f"{request[0]}({', '.join(map(shown, request[1:]))})"
+        if answer is UNKNOWN:
+            return f"{call} -> ?"
+        value = f"{shown(answer[1])} at " if request[0] == "read" else ""
+        return f"{call} -> {value}version {shown(answer[0])}"
+
+
+def _version_found(operation: Operation) -> float:
+    """The version before the operation; infinite if it is unknown."""
+    if operation.answer is UNKNOWN or operation.answer[0] is None:
+        return NEVER
+    version: int = operation.answer[0]
+    return version if operation.request[0] == "read" else version - 1

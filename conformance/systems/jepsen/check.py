@@ -1,0 +1,65 @@
+"""The verdict on the entries of a history, and on a store with several histories."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from kubeproof.conformance.histories.judged import LINEARIZABLE, judged
+from kubeproof.conformance.histories.known import MODELS
+from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+from kubeproof.conformance.systems.jepsen.entries import Entry, edn_entries, model_of, operations_of, text_of
+from kubeproof.conformance.systems.jepsen.json_entries import json_entries
+from kubeproof.conformance.systems.jepsen.store import histories_in
+from kubeproof.conformance.systems.jepsen.versions import is_versioned, with_versions
+
+ISOLATION = "transactions were checked for strict serializability; for weaker isolation levels, such as read committed, use Elle"
+
+
+def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> Judged:
+    """Judge a history by the model, or by the one that its operations suggest."""
+    found = list(entries)
+    if model is None and is_versioned(found):
+        model = MODELS["versioned-register"]
+    has_versions = model is MODELS["versioned-register"]
+    is_custom = model is not None and model not in MODELS.values()
+    history = operations_of(
+        path, with_versions(path, found) if has_versions else found, is_custom=is_custom, has_versions=has_versions
+    )
+    if not history:
+        raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
+    if model is None:
+        model = model_of(path, history)
+    elif not is_custom and (wrong := next((each for each in history if not model.takes(each.request, each.answer)), None)):
+        raise InvalidInput(path, wrong.line, f"expected an operation of the model, got {shortened(str(wrong.request))}")
+    result = judged(path, model, history, limits)
+    if model is not MODELS["transactions"] or not result.properties:
+        return result
+    remark = "; ".join(filter(None, (result.remark, ISOLATION)))
+    return result._replace(remark=remark, details={**result.details, "isolation": "strict-serializable"})
+
+
+def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
+    """Judge each history of a folder. The result is that of the first violated one, or else of the first that is left open."""
+    results: dict[Path, Judged] = {}
+    for path in histories_in(folder):
+        read = json_entries if ".json" in path.suffixes else edn_entries
+        entries = read(str(path), text_of(str(path), read_blocks(str(path), limits)))
+        results[path] = judge_entries(str(path), entries, model, limits)
+        if results[path].violations:
+            break
+    path, worst = min(results.items(), key=lambda each: (not each[1].violations, _holds(each[1])))
+    if _holds(worst):
+        checked = str(path.relative_to(folder)) if len(results) == 1 else f"{len(results)} histories"
+        remarks = [f"checked {checked}", *dict.fromkeys(each.remark for each in results.values())]
+    else:
+        remarks = [f"in {path.relative_to(folder)}", worst.remark]
+    return worst._replace(events=sum(each.events for each in results.values()), remark="; ".join(filter(None, remarks)))
+
+
+def _holds(result: Judged) -> bool:
+    return result.properties.get(LINEARIZABLE) is Verdict.HOLDS

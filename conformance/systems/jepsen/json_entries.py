@@ -1,0 +1,57 @@
+"""Histories in JSON, as elle-cli reads them: an object for each entry, in an array or one after the other."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from kubeproof.conformance.systems.jepsen.edn import MOST_NESTED, Keyword, Map, NotEdn
+from kubeproof.conformance.systems.jepsen.entries import Entry, entries_of
+
+_BETWEEN = re.compile(r"[\s,]*")
+
+
+def json_entries(path: str, text: str) -> Iterator[Entry]:
+    """The entries of a history in JSON. Those of the nemesis are skipped."""
+    return entries_of(path, text, _read(text))
+
+
+def _read(text: str) -> Iterator[tuple[int, Any]]:
+    """The values with their positions, as the same history in EDN has them."""
+    decoder, at, is_in_array = json.JSONDecoder(), 0, False
+    while (at := _after_separators(text, at)) < len(text):
+        if text[at] == ("]" if is_in_array else "["):
+            at, is_in_array = at + 1, not is_in_array
+            continue
+        try:
+            decoded, end = decoder.raw_decode(text, at)
+            value = _as_edn(decoded, 0)
+        except RecursionError as error:
+            raise NotEdn(f"expected at most {MOST_NESTED} nested collections", at) from error
+        except ValueError as error:
+            raise NotEdn(f"expected JSON: {getattr(error, 'msg', error)}", getattr(error, "pos", at)) from error
+        if isinstance(value, Map):
+            names = [name for name in ("type", "f") if isinstance(value.get(name), str)]
+            names += ["process"] if value.get("process") == "nemesis" else []
+            value.update({name: Keyword(value[name]) for name in names})
+        yield at, value
+        at = end
+    if is_in_array:
+        raise NotEdn("expected ] before the end of the file", len(text.rstrip()))
+
+
+def _after_separators(text: str, at: int) -> int:
+    found = _BETWEEN.match(text, at)
+    return found.end() if found else at
+
+
+def _as_edn(value: Any, depth: int) -> Any:
+    if depth > MOST_NESTED:
+        raise RecursionError
+    if isinstance(value, list):
+        return tuple(_as_edn(each, depth + 1) for each in value)
+    if isinstance(value, dict):
+        return Map((name, _as_edn(each, depth + 1)) for name, each in value.items())
+    return value
