@@ -1,6 +1,6 @@
-# Leaders crash at any point, and others take over: every guarantee holds, and no hazard is reachable.
+# Masters crash at any point, and others go on: no pod is lost, and nobody sees more than was requested.
 system: failover
 size: {deletions: 1}
 expected: holds
 distinct:
-  - {size: {}, states: 223}
+  - {size: {}, states: 601}

@@ -31,7 +31,6 @@ from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 
-FAULTS = ("crash", "pause", "partition", "none")
 POD = {
     "metadata": {"labels": LABELS},
     "spec": {

@@ -26,6 +26,7 @@ from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
 OF_CACHES = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
+WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 
 
 class Cluster:
@@ -76,7 +77,7 @@ def model(
     symmetry: bool = True,
     every_order: bool = False,
     bugs: Sequence[str] = (),
-    workload: str = "replicaset",
+    workload: str = "",
     etcd: str = "stacked",
     delays: int = 1,
     outages: int = 0,
@@ -88,14 +89,17 @@ def model(
         raise InvalidInput("size.replicas", None, problem)
     pods = replicas + bool(scalings)
     lag = max(lag, pods) if lag else pods + 1
-    if every_order or OF_CACHES.intersection(bugs):
+    # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
+    has_informers = not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
+    workload = workload or "replicaset"
+    if has_informers or every_order or OF_CACHES.intersection(bugs):
         from kubeproof.conformance.systems.kubernetes.model.failover import informers
 
-        if workload != "replicaset" or fault not in informers.FAULTS or outages:
+        if workload != "replicaset" or fault not in WITH_INFORMERS or outages:
             field = "options.every_order" if every_order else "bugs"
             cause = "with every_order" if every_order else f"with the bug {min(OF_CACHES.intersection(bugs))}"
             raise InvalidInput(
-                field, None, f"expected workload=replicaset, outages=0 and a fault of {', '.join(informers.FAULTS)} {cause}"
+                field, None, f"expected workload=replicaset, outages=0 and a fault of {', '.join(WITH_INFORMERS)} {cause}"
             )
         sizes = masters, nodes, replicas, faults, deletions, scalings, lag
         return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs)
@@ -125,7 +129,7 @@ def model(
     )
 
 
-vars(model)["choices"] = {"fault": of_faults.NAMES, "workload": tuple(WORKLOADS), "etcd": of_faults.TOPOLOGIES}
+vars(model)["choices"] = {"fault": of_faults.NAMES, "workload": ("", *WORKLOADS), "etcd": of_faults.TOPOLOGIES}
 
 
 def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import model
 
 
 def explored(**settings: Any) -> WholeExploration:
-    exploration = WholeExploration(model(**settings), Limits())
+    exploration = WholeExploration(model(**{"workload": "replicaset"} | settings), Limits())
     exploration.run()
     return exploration
 
@@ -67,14 +67,14 @@ def test_symmetry_changes_no_shortest_path() -> None:
 
 
 def test_the_compiled_search_visits_the_same_states() -> None:
-    compiled = Exploration(model(fault="pause"), Limits())
+    compiled = Exploration(model(workload="replicaset", fault="pause"), Limits())
     compiled.run()
     found = explored(fault="pause")
     assert (found.statistics, found.witnessed) == (compiled.statistics, compiled.witnessed)
 
 
 def test_hazards_are_reported_with_runs_that_replay() -> None:
-    result = explore("failover", ["fault=pause", "deletions=0"], Limits())
+    result = explore("failover", ["workload=replicaset", "fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
     assert exploration_lines(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
     sarif, junit = io.BytesIO(), io.BytesIO()
@@ -90,12 +90,12 @@ def test_hazards_are_reported_with_runs_that_replay() -> None:
 
 
 def test_a_forbidden_hazard_is_a_violation() -> None:
-    result = explore("failover", ["fault=pause"], Limits(), How(forbids=("two_leaders",)))
+    result = explore("failover", ["workload=replicaset", "fault=pause"], Limits(), How(forbids=("two_leaders",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "two_leaders")
     assert result.details["at"] == {"actor": "controller-manager-0", "step": 1, "line": 2}
     assert replay(str(result.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
     with pytest.raises(InvalidInput, match="two_leaders"):
-        explore("failover", [], Limits(), How(forbids=("two_leader",)))
+        explore("failover", ["workload=replicaset"], Limits(), How(forbids=("two_leader",)))
 
 
 def test_the_steps_of_small_clusters_are_sentences() -> None:
