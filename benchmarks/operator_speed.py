@@ -14,6 +14,7 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from typing import Any, cast
 
 from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR, Campaign
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
@@ -51,7 +52,7 @@ def campaigns_agree(file: str, command: Sequence[str], options: Options, count: 
     for _ in range(count):
         before = processor_s()
         result = check_operator(file, command, options, Limits())
-        spent, details = processor_s() - before, result.details
+        spent, details = processor_s() - before, cast("dict[str, Any]", result.details)
         groups = sorted(group["id"] for group in details["groups"])
         results[result.verdict, *groups] += 1
         print(

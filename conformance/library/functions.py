@@ -115,7 +115,7 @@ def manifests(
     from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import configured
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
-    settings |= {"files": [*map(os.fspath, paths)], "from": [] if deployed is None else [os.fspath(deployed)]}
+    settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
     try:
         wanted = msgspec.convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
         accepted = [configured(msgspec.convert(each, Accept), "manifests()", None) for each in accept]

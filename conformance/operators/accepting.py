@@ -39,6 +39,7 @@ def accept(file: str, groups: Iterable[str]) -> None:
 def with_group(text: str, group: str) -> str:
     """The text of a plan with one more group."""
     root = yaml.compose(text, yaml.SafeLoader)
+    assert isinstance(root, yaml.MappingNode)  # the plan has been read
     newline = "\r\n" if "\r\n" in text else "\n"
     key, value = next((pair for pair in root.value if pair[0].value == KEY), (None, None))
     item = f'"{group}"' if root.flow_style else group  # a plan in JSON stays JSON

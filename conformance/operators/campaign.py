@@ -277,7 +277,8 @@ class Campaign:
 
     def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         """The findings that are not accepted, and what remains of the test if there are none."""
-        findings, notes = [], outcome.notes
+        findings: list[Finding] = []
+        notes = outcome.notes
         if not outcome.is_clean and not _is_starved(outcome.record):
             findings, notes = Oracles(self.plan.steps, self.reference).check(outcome.record, outcome.broken)
         accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}

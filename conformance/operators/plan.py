@@ -82,7 +82,8 @@ class _Reader(NamedTuple):
         steps = tuple(self.step(field, each) for field, each in self.items(value, "steps"))
         if not steps:
             raise self.invalid(("steps",), "expected at least one step, such as `- create: widget.yaml`")
-        kinds = [*KINDS, *(kind for each in (*setup, *steps) for kind in _defined_by(each.value))]
+        values = [*(each.value for each in setup), *(each.value for each in steps)]
+        kinds = [*KINDS, *(kind for each in values for kind in _defined_by(each))]
         invariants = read_invariants(
             value.get("invariants"), self.file, lambda *keys: self.origin.line_of("invariants", *keys), taken=PROPERTIES
         )

@@ -6,10 +6,8 @@ import shlex
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from functools import reduce
 from importlib.util import find_spec
 from ipaddress import ip_address
-from operator import or_
 from pathlib import Path
 from typing import Any
 
@@ -204,7 +202,11 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
         writes = [Counter(write.point[:3] for write in record.writes if write.point) for record in runs]
-        if sporadic := [point for point in reduce(or_, writes, Counter()) if len({each[point] for each in writes}) > 1]:
+        if sporadic := [
+            point
+            for point in dict.fromkeys(point for each in writes for point in each)
+            if len({each[point] for each in writes}) > 1
+        ]:
             step, verb, resource = sporadic[0]
             yield f"writes that only some fault-free runs have got no faults, such as a {verb} of {resource} in step {step}"
             break

@@ -60,8 +60,8 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     proofs = [result for result in results if result.kind in ("proof", "mutant")]
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
-    functions = {each.__name__: each for each in (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text)}
-    functions |= {"hazards": hazards, "summary_of": summary_of, "quote": quote}
+    used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote)
+    functions = {each.__name__: each for each in used}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 

@@ -9,7 +9,7 @@ import json
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from random import Random
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
@@ -179,7 +179,8 @@ class _Installation:
     def _bind(self, decision: Decision, node: NodeInfo) -> Snapshot:
         pod, snapshot = decision.state.pod, decision.state.snapshot
         reserved = VolumeBinding().reserve(decision.state, node)
-        for resource, info in reserved if isinstance(reserved, tuple) and decision.state.data.get(VolumeBinding.name) else ():
+        has_claims = isinstance(reserved, tuple) and decision.state.data.get(VolumeBinding.name)
+        for resource, info in cast("tuple[tuple[str, ObjectInfo], ...]", reserved) if has_claims else ():
             snapshot = snapshot.with_object(resource, info)
             is_volume = resource == PERSISTENT_VOLUMES.plural
             write = (

@@ -76,10 +76,11 @@ ORIGIN: ContextVar[Origin | None] = ContextVar("origin", default=None)
 class _LeaderChanged(ApiError, StoreError):
     """etcd has not applied a write. The API server undoes what it has reserved, and passes the error on."""
 
+    text = "etcdserver: leader changed"
+
     def __init__(self) -> None:
-        self.text = "etcdserver: leader changed"
         Exception.__init__(self, self.text)
-        self.code, self.reason, self.message = 500, "InternalError", self.text  # type: ignore[misc]
+        self.code, self.reason, self.message = 500, "InternalError", self.text
         self.continue_, self.retry_after, self.details = "", 0, {}
 
 

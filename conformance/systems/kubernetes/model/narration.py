@@ -86,7 +86,8 @@ def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iter
     at = system.names.index(API)
     api, state = system.programs[at], before[at]
     assert isinstance(api, Api)
-    found, reads = [], []
+    found: list[Any] = []
+    reads: list[Any] = []
     for component, cause, step in action.taken:
         if component != at or not isinstance(state, Stored) or not isinstance(step.state, Stored):
             continue
@@ -114,7 +115,7 @@ def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Write]:
         for key in old | new:
             if old.get(key) != new.get(key):
                 one, other = (json.loads(text) if text else None for text in (old.get(key), new.get(key)))
-                is_object = "name" in (other or one).get("metadata", {})
+                is_object = "name" in (other or one or {}).get("metadata", {})
                 yield sentences.of_change(one, other) if is_object else Write("update", key.removeprefix("/registry/"))
         old = new
 

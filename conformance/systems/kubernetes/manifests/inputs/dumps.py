@@ -31,8 +31,8 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
     for pod in (each.value for each in objects if each.kind.name == "Pod"):
         owner, suffix = controller_of(pod), f"-{pod['metadata'].get('labels', {}).get(HASH)}"
         if owner and owner.kind == "ReplicaSet" and owner not in by_ref and owner.name.endswith(suffix):
-            deployment = Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix))
-            pods.setdefault(deployment, {}).setdefault(owner.name, []).append(pod)
+            ref = Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix))
+            pods.setdefault(ref, {}).setdefault(owner.name, []).append(pod)
     for ref, by_set in pods.items():
         if deployment := by_ref.get(ref):
             # In the middle of a rollout, the set whose first pod is the youngest has the template of the Deployment.

@@ -33,7 +33,7 @@ Selection = Mapping[str, Sequence[str]]
 class Nodes(NamedTuple):
     """What the user has said about the nodes. `size` is a text such as cpu=4,memory=16Gi."""
 
-    count: int | None = None
+    number: int | None = None
     zones: int | None = None
     size: str | None = None
 
@@ -48,10 +48,10 @@ class _Demand(NamedTuple):
 def invented(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list[str]]:
     """Nodes for some objects, and what is assumed with them. Raises InvalidInput."""
     demands = [*_demands(objects)]
-    zones = wanted.zones or min(ZONES, wanted.count or ZONES)
+    zones = wanted.zones or min(ZONES, wanted.number or ZONES)
     size = _roomy(demands) | _size(wanted.size)
     needed = max(_apart(demands), _packed(demands, size) if wanted.size else 1)
-    count = wanted.count or zones * (ceil(needed / zones) + 1)
+    count = wanted.number or zones * (ceil(needed / zones) + 1)
     if count > NODES_MAX:
         raise InvalidInput("--nodes", None, f"expected at most {NODES_MAX:,} nodes, got {count:,}")
     if zones > count:
@@ -61,7 +61,7 @@ def invented(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list
     pools = _pools(selections, demands)
     names = iter(_names(selections, (HOST,), "node", count * len(pools)))
     nodes = [_node(next(names), zone_names[number % zones], pool, size) for pool in pools for number in range(count)]
-    spare = "" if wanted.count else ", one to spare in each zone"
+    spare = "" if wanted.number else ", one to spare in each zone"
     capacity = wanted.size or "capacity for all pods"
     said = [f"the cluster has {counted(count, 'node')} in {counted(zones, 'zone')}{spare}, each with {capacity}"]
     if labels := [", ".join(f"{key}={value}" for key, value in pool.items() if USUAL.get(key) != value) for pool in pools]:

@@ -66,7 +66,7 @@ def read_inputs(
     said = [*decoder.remarks.values()]
     has_nodes = any(each.kind.name == "Node" for each in (*new, *old))
     if has_nodes and any(nodes):
-        option = "--nodes" if nodes.count else "--zones" if nodes.zones else "--node-size"
+        option = "--nodes" if nodes.number else "--zones" if nodes.zones else "--node-size"
         raise InvalidInput(option, None, "expected either this option or Nodes in the input, got both")
     if not has_nodes:
         said += ["the input has no Nodes, so its pods are placed anew"] * any(map(_is_placed, (*new, *old)))

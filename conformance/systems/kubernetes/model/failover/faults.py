@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
+from typing import Any, cast
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
@@ -139,12 +140,13 @@ def _reconnected(delay: Delay) -> Delay:
 def takes_over() -> bool:
     """Whether the elector of a standby acquires a Lease that its holder has stopped renewing."""
     leases = Leases(1)
-    locks, has_acquired = leases.initial(), False
+    locks: Any = leases.initial()
+    has_acquired = False
     for identity in ("leader", "standby"):
         election, answer = acquired(identity, 0), None
         try:
             while True:
-                locks, answer, _ = leases.serve(locks, election.send(answer).request)
+                locks, answer, _ = leases.serve(locks, cast(Any, election.send(answer).request))
         except StopIteration as end:
             has_acquired = end.value
         locks = leases.observe(locks, identity)

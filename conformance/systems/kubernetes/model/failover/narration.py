@@ -181,7 +181,7 @@ def _writes(exchanges: Iterable[Exchange]) -> Iterator[Write | None]:
     """Yield the writes that have changed an object, and those that have failed."""
     for each in exchanges:
         request, code = request_of(each.request), each.served.code
-        before, after = (one and one.value for one in (each.before, each.served.after))
+        before, after = (one.value if one else None for one in (each.before, each.served.after))
         if code == NO_RESPONSE.code:
             write = sentences.of_change(before, after) if each.has_changed else sentences.of_request(request)
             assert write is not None

@@ -132,7 +132,7 @@ class Properties:
 
     def _requested(self, own: Item, owner: Item) -> int:
         """Return the most pods that an owner was ever asked for: the new ReplicaSet of a Deployment only grows."""
-        wanted: int = own.value["spec"][self._workload.count]
+        wanted: int = own.value["spec"][self._workload.size_field]
         is_new = owner is not own and image_of(owner.value["spec"]["template"]) == image_of(own.value["spec"]["template"])
         return owner.value["spec"]["replicas"] if is_new and wanted == self._replicas else max(wanted, self._replicas)
 

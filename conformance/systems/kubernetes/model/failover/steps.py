@@ -193,8 +193,8 @@ class Steps:
         requests = [("delete pod", DELETIONS, send("DELETE", PODS.path(DEFAULT, each.name))) for each in pods]
         if workload.rolls and image_of(own["spec"]["template"]) != NEW:
             requests.append(("update", UPDATES, send("PATCH", path, {"spec": {"template": template(NEW)}})))
-        counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.count]]
-        requests += [("scale", SCALINGS, send("PATCH", path, {"spec": {workload.count: each}})) for each in counts]
+        counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.size_field]]
+        requests += [("scale", SCALINGS, send("PATCH", path, {"spec": {workload.size_field: each}})) for each in counts]
         found: list[tuple[str, str | None, Effect]] = [
             (name, costs, self.syncs.sent(items, item_of(sent.request())))
             for name, costs, sent in requests

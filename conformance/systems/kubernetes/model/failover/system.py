@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property, partial
+from typing import cast
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Step
+from kubeproof.conformance.explore.system import Event, Message, Model, Step, System
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
@@ -113,7 +114,7 @@ def model(
     may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
     budgets = (*left._fields, UPDATES)
     return Model(
-        cluster,
+        cast(System, cluster),
         ("cluster",),
         messages_max=0,
         budgets=dict.fromkeys(budgets),

@@ -47,7 +47,7 @@ def template(image: str, **spec: Any) -> Object:
 
 
 class Workload(NamedTuple):
-    """A kind of workload. `count` is the field that users scale.
+    """A kind of workload. `size_field` is the field that users scale.
 
     If it `rolls`, its pods run at the start, and a user changes their image. Otherwise it has just been created.
     """
@@ -55,7 +55,7 @@ class Workload(NamedTuple):
     resource: Resource
     spec: Callable[[int], Object]
     rolls: bool = False
-    count: str = "replicas"
+    size_field: str = "replicas"
 
     def own(self, items: Items) -> Item:
         """Return the object of the workload."""
@@ -90,7 +90,7 @@ WORKLOADS: Mapping[str, Workload] = {
     "replicaset": Workload(REPLICA_SETS, _replicated),
     "deployment": Workload(DEPLOYMENTS, lambda n: _replicated(n, strategy=ROLLING, progressDeadlineSeconds=NO_DEADLINE), True),
     "statefulset": Workload(STATEFUL_SETS, lambda n: _replicated(n, serviceName=NAME), True),
-    "job": Workload(JOBS, _job, count="parallelism"),
+    "job": Workload(JOBS, _job, size_field="parallelism"),
 }
 
 
