@@ -42,7 +42,12 @@ def _is_starved(record: Record) -> bool:
 
     No fault delays a renewal, so the machine was too busy for the harness to respond, and the run says nothing of the operator.
     """
-    return record.ending.reason == "exit" and bool(re.search("leader ?election lost", record.ending.message))
+    if record.ending.reason not in ("exit", "no-start"):
+        return False
+    # A stack trace may follow the words. Earlier replicas do not count: a paused leader loses its Lease by design.
+    last = max((each.replica for each in record.timeline), default=0)
+    lines = [each.text for each in record.timeline if each.kind == "log" and each.replica == last]
+    return any(re.search("leader ?election lost", text) for text in (record.ending.message, *lines))
 
 
 class Campaign:

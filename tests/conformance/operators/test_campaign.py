@@ -281,3 +281,10 @@ def test_a_lease_that_a_busy_machine_has_lost_is_no_violation(scripted: Any, los
     scripted(lambda name, count, _: Run(exits=name == KILL and count < losses, log="leader election lost"))
     found = result()
     assert (found.verdict, found.groups) == (verdict, [])
+
+
+@pytest.mark.parametrize(("reason", "replica", "is_starved"), [("exit", 2, True), ("no-start", 2, True), ("exit", 1, False)])
+def test_a_lost_lease_is_recognised_before_a_stack_trace(reason: Any, replica: int, is_starved: bool) -> None:
+    timeline = (Entry(1, 0, "log", "leader election lost", replica), Entry(1, 0, "log", "proc.go:290", 2))
+    record = Record(OperatorTest(), Ending(reason, 1, "its last output: proc.go:290"), ({},), (), timeline)
+    assert campaign._is_starved(record) == is_starved
