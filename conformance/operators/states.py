@@ -34,6 +34,8 @@ ASSIGNED = re.compile(
     r"nodeName|hostIPs?|(healthCheckN|n)odePort|containerID|.*/selected-node|.*resource-?version", re.IGNORECASE
 )
 """Keys of what the cluster assigns in the order of requests."""
+PLACEMENT = frozenset(("metadata", "labels", f"topology.kubernetes.io/{name}") for name in ("zone", "region"))
+"""The labels that a pod gets from its node (the admission plugin PodTopologyLabels)."""
 OMITTED = frozenset(
     {"apiVersion", "kind", "metadata.uid", "metadata.resourceVersion", "metadata.generation", "metadata.managedFields"}
 )
@@ -133,7 +135,7 @@ class Normaliser:
 
         def normalised(part: Any, path: Path) -> Any:
             key = path[-1] if path else ""
-            if ASSIGNED.fullmatch(key) and part:
+            if part and (ASSIGNED.fullmatch(key) or (value["kind"] == "Pod" and path in PLACEMENT)):
                 return "<assigned>"
             if isinstance(part, dict):
                 kept = {name: each for name, each in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}

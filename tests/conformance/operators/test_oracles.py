@@ -17,6 +17,7 @@ from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, 
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, Write
 from kubeproof.conformance.operators.oracles import Finding, Oracles
 from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.operators.states import Normaliser, RandomNames
 
 pytestmark = pytest.mark.fast
 
@@ -332,3 +333,13 @@ def test_ids_are_stored_in_plans_and_never_change() -> None:
         "same_state-22e27e",
         "no_extra_creation-90ae64",
     ]
+
+
+def test_the_zone_that_a_pod_gets_from_its_node_is_not_compared() -> None:
+    def fields(kind: str, label: str, selected: str) -> object:
+        zone = "topology.kubernetes.io/zone"
+        value = History(1).put(kind, "a", {"labels": {zone: label}}, spec={"nodeSelector": {zone: selected}})
+        return Normaliser(RandomNames()).fields(value)
+
+    assert fields("Pod", "a", "a") == fields("Pod", "b", "a") != fields("Pod", "a", "b")
+    assert fields("Service", "a", "a") != fields("Service", "b", "a")
