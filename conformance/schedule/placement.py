@@ -85,7 +85,7 @@ def place(
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
             profiles = [each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.profiles]
             decide = partial(_decide, wanted, profiles)
-            if len(workloads) == 1 and workloads[0].kind.name == "Pod" and workloads[0].is_saved:
+            if len(workloads) == 1 and _is_admitted_pod(workloads[0], cluster):
                 installed = _placed_anew(workloads[0], [*cluster, *manifest], decide)
             else:
                 change = change_of(cluster, manifest)
@@ -127,6 +127,12 @@ def _manifest(wanted: str, cluster: Sequence[Found], decoder: Decoder, limits: L
         hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else similar(name, pods)
         raise InvalidInput("--pod", None, f"expected a file or a pod of the cluster, got {given}{hint}")
     return [pods[name]._replace(is_saved=True)]
+
+
+def _is_admitted_pod(found: Found, cluster: Iterable[Found]) -> bool:
+    """Admission gives every pod a priority. One that only has a uid still needs its class and its defaults."""
+    is_known = "priority" in found.value["spec"] or any(each.ref == found.ref for each in cluster)
+    return found.kind.name == "Pod" and found.is_saved and is_known
 
 
 def _placed_anew(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:

@@ -147,7 +147,10 @@ def running(kind, owner, name, spec, **labels):
 def test_a_new_version_needs_capacity_beside_the_old(placed, strategy, verdict):
     spec = pod("web")["spec"]
     earlier = running("ReplicaSet", "web-abc", "web-abc-1", spec, **{"pod-template-hash": "abc"})
-    assert placed([earlier], workload(strategy=strategy, minReadySeconds=5000, progressDeadlineSeconds=6000)).verdict.value == verdict
+    assert (
+        placed([earlier], workload(strategy=strategy, minReadySeconds=5000, progressDeadlineSeconds=6000)).verdict.value
+        == verdict
+    )
 
 
 def test_a_workload_that_does_not_change_needs_no_pod(placed):

@@ -84,6 +84,15 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
     assert table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; fits without default/old")
 
 
+def test_a_pod_with_only_a_uid_gets_its_priority(tmp_path):
+    important = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "important"}, "value": 5}
+    new = pod("new", "8", priorityClassName="important")
+    new["metadata"]["uid"] = "new"
+    (tmp_path / "pod").write_text(json.dumps(new))
+    result = placed(tmp_path, json.dumps([node("only", "8"), pod("old", "2", nodeName="only"), important]), tmp_path / "pod")
+    assert result.details["preemption"]["node"] == "only"
+
+
 def test_a_saved_pod_is_placed_anew(tmp_path):
     """The output of `kubectl get pod -o yaml`, which has fields that only the API server sets."""
     saved = pod("old", nodeName="small")
