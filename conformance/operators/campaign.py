@@ -285,7 +285,9 @@ class Campaign:
         findings: list[Finding] = []
         notes = outcome.notes
         if not outcome.is_clean and not _is_starved(outcome.record):
-            findings, notes = Oracles(self.plan.steps, self.reference).check(outcome.record, outcome.broken)
+            oracles = Oracles(self.plan.steps, self.reference)
+            findings, notes = oracles.check(outcome.record, outcome.broken)
+            findings += [other for each in findings if each.id in self.plan.accepted for other in oracles.behind(each)]
         accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
         denied: Sequence[Denied] = outcome.record.denied
         return [each for each in findings if each.id not in accepted], Pass(notes, [*accepted.items()], denied, outcome.followers)

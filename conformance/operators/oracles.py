@@ -91,9 +91,13 @@ class Oracles(NamedTuple):
         known = self.reference.authored.union(authored)
         causes = [each for each in wrong if each.object in known] or wrong
         causes = [each for each in causes if each.path[:1] != ("status",)] or causes
-        effect = f"{f'after step {step}' if step else 'before the first step'}, {_some([*dict.fromkeys(map(_effect, causes))])}"
-        finding = Finding.of(properties.SAME_STATE, map(_signature, causes), effect, step)
-        return finding._replace(differences=sorted(wrong, key=lambda each: each not in causes)), notes
+        return _of_differences(causes, wrong, step), notes
+
+    def behind(self, finding: Finding) -> list[Finding]:
+        """The wrong status that a finding has listed only as a consequence. Accepting the finding does not accept that."""
+        own = [each for each in finding.differences if each.path[:1] == ("status",) and each.object in self.reference.authored]
+        is_consequence = own and finding.differences[0].path[:1] != ("status",)
+        return [_of_differences(own, own, finding.step or 0)] if is_consequence else []
 
     def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
         """Whether a missing object is only a remainder of a step that the fault has joined with the next one.
@@ -127,6 +131,12 @@ class Oracles(NamedTuple):
                 ]
                 yield Finding.of(property_, map(_without_namespace, names), _some(texts))
             explained = explained | {*extra}  # what is created once more is also deleted once more
+
+
+def _of_differences(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
+    effect = f"{f'after step {step}' if step else 'before the first step'}, {_some([*dict.fromkeys(map(_effect, causes))])}"
+    finding = Finding.of(properties.SAME_STATE, map(_signature, causes), effect, step)
+    return finding._replace(differences=sorted(wrong, key=lambda each: each not in causes))
 
 
 def happened(record: Record) -> tuple[Fault, ...]:

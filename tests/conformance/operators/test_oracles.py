@@ -343,3 +343,15 @@ def test_the_zone_that_a_pod_gets_from_its_node_is_not_compared() -> None:
 
     assert fields("Pod", "a", "a") == fields("Pod", "b", "a") != fields("Pod", "a", "b")
     assert fields("Service", "a", "a") != fields("Service", "b", "a")
+
+
+def test_a_wrong_status_is_a_finding_of_its_own_behind_a_missing_object() -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put("Shop", "a", status={"phase": "Failed" if is_test else "Ready"})
+        if not is_test:
+            it.put("ConfigMap", "a")
+
+    [missing] = findings(story)
+    [status] = oracles_of(story).behind(missing)
+    assert status.effect == "after step 1, status.phase of Shop a is Failed, not Ready"
+    assert not oracles_of(story).behind(status)
