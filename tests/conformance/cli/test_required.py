@@ -129,7 +129,8 @@ def test_verify_names_a_node_without_scenarios(tmp_path: Path) -> None:
         f'[tool.kubeproof]\ncheck = ["{TRACE}"]\nnodes = [{{command = "a", scenarios = []}}]'
     )
     done = commands.run(["verify"], tmp_path)
-    assert (done.returncode, done.stderr) == (0, "pyproject.toml: the node 'a' is not checked, as it has no scenarios\n")
+    assert done.returncode == 0
+    assert done.stderr == "pyproject.toml: [tool.kubeproof]: the node 'a' is not checked, as it has no scenarios\n"
 
 
 def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:

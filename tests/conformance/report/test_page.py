@@ -94,14 +94,15 @@ def test_text_stays_text(browser: object, tmp_path: Path) -> None:
 @pytest.mark.parametrize(("scheme", "width"), SCHEMES)
 def test_long_names_make_no_page_wider(browser: object, tmp_path: Path, scheme: str, width: int) -> None:
     name = "cp-1_" + 9 * "8a271228"
-    leaders = [{"lease": name, "holder": name, "from": f"2026-01-01T00:00:0{second}Z"} for second in range(5)]
+    bands = [{"begin": at, "end": at + 1, "kind": "leader", "what": name, "file": name, "line": 1} for at in range(5)]
+    incident = {"lanes": [{"name": name, "bands": bands, "marks": []}], "sentences": []}
     core = [{"process": name, "operation": name, "call": time, "end": time + 1, "line": 1} for time in range(9)]
     results = [
         Result(name, "check", Verdict.VIOLATED, "one_leader", name, details=each)
-        for each in ({"leaders": leaders}, {"core": core})
+        for each in ({"incident": incident}, {"core": core})
     ]
     page, errors = opened(browser, write(tmp_path / "page.html", *results), scheme, width)
-    assert page.locator(".operations span").count() == 14
+    assert page.locator(".operations span, .band").count() == 14
     assert page.locator("nav a").first.bounding_box()["height"] < 100
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert errors == []
