@@ -273,7 +273,8 @@ class _Case:
         """Return new nodes like one that runs a concerned pod."""
         nodes = self._all("Node", "")
         used = [Ref("Node", "", pod.node) for pod in self.last.pods if pod.workload in self.workloads]
-        model = self.objects[next((each for each in used if each in self.objects), nodes[-1])]
+        # Violations that choose the same node share the exploration of the whole cluster with it.
+        model = self.objects[max((each for each in used if each in self.objects), default=nodes[-1])]
         copies: dict[Ref, Json] = {}
         for _ in range(number):
             name = self._unused("node", [each.name for each in (*nodes, *copies)])

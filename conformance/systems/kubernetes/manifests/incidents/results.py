@@ -54,7 +54,9 @@ def check_manifests(
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }
-    reporter = _Reporter(subject, inputs, problem, out, Adviser(problem, exploration.outcomes, limits) if suggest else None)
+    reporter = _Reporter(
+        subject, inputs, problem, out, Adviser(problem, exploration.outcomes, limits, executor) if suggest else None
+    )
     return [reporter.result(outcome, basis) for outcome in outcomes]
 
 

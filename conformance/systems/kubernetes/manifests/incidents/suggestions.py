@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import explo
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, ref_of
+from kubeproof.conformance.workers.executor import Executor
 
 SUGGESTIONS_MAX = 2
 REMEDIES_MAX = 3
@@ -44,8 +45,8 @@ Changes = Mapping[Ref, Json | None]
 class Adviser:
     """Finds suggestions for the violations of one problem. What it has explored for one serves the others."""
 
-    def __init__(self, problem: Problem, outcomes: Sequence[Outcome], limits: Limits) -> None:
-        self._problem, self._limits = problem, limits
+    def __init__(self, problem: Problem, outcomes: Sequence[Outcome], limits: Limits, executor: Executor | None = None) -> None:
+        self._problem, self._limits, self._executor = problem, limits, executor
         self._objects = {ref_of(value): value for value in problem.objects}
         self._asked = {each.event: each for each in outcomes}
         # Who asks only for a drain must learn that a change blocks the next rollout.
@@ -128,7 +129,7 @@ class Adviser:
                 raise LimitReached(f"{STATES_MAX} states")
             events = [each for each in dict.fromkeys([event, *soon]) if (key, group, each) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._with(changes).values()))
-            for outcome in explore(problem, events, self._limits, only=group, effort=EFFORT).outcomes:
+            for outcome in explore(problem, events, self._limits, executor=self._executor, only=group, effort=EFFORT).outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
                 self._states += outcome.states
             self._states += STATES_PER_OBJECT * len(problem.objects)
