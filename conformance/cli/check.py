@@ -81,7 +81,7 @@ def check(
 def _invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:
     from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
 
-    return (*invariants_in_options("always", always), *invariants_in_options("eventually", eventually))
+    return invariants_in_options(always, eventually)
 
 
 def _check(path: str, limits: Limits, *, chosen: Chosen, **options: Any) -> Result:

@@ -16,10 +16,9 @@ from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
     from kubeproof.conformance.workers.cluster import Cluster
 
 PROGRESS_PERIOD_S = 15
@@ -88,8 +87,10 @@ def manifests(
     wanted = Settings(**settings)
 
     def results(limits: Limits) -> list[Result]:
+        from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
+
         invariants, accepted = expectations(Path())
-        invariants += (*_invariants("always", always), *_invariants("eventually", eventually))
+        invariants += invariants_in_options(always, eventually)
         executor = cluster or processes(jobs or available_processors())
         with _progress() as show:
             return results_of(
@@ -114,16 +115,6 @@ def event_jobs(subject: str, results: Callable[[Limits], list[Result]], *, as_js
     yield from (Job("manifests", subject, partial(result, number), lines) for number in range(1, len(found)))
     for line in closing_lines(found) if found and not as_json else ():
         print(printable(line), flush=True)
-
-
-def _invariants(when: str, texts: Sequence[str]) -> Iterator[Invariant]:
-    from kubeproof.conformance.systems.kubernetes.invariants import EXAMPLE, NAME, read_invariants
-
-    for text in texts:
-        name, _, expression = text.partition("=")
-        if not (expression and NAME.fullmatch(name.strip())):
-            raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
-        yield from read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
 
 
 @contextmanager

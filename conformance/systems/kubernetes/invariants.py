@@ -105,13 +105,16 @@ def read_invariants(
     return tuple(found)
 
 
-def invariants_in_options(when: str, texts: Iterable[str]) -> Iterator[Invariant]:
-    """Read the values of --always or --eventually. Raises InvalidInput."""
-    for text in texts:
-        name, _, expression = text.partition("=")
-        if not NAME.fullmatch(name.strip()):
-            raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
-        yield from read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
+def invariants_in_options(always: Iterable[str], eventually: Iterable[str]) -> tuple[Invariant, ...]:
+    """Read the values of --always and --eventually. Raises InvalidInput."""
+    found: list[Invariant] = []
+    for when, texts in ((ALWAYS, always), (EVENTUALLY, eventually)):
+        for text in texts:
+            name, _, expression = text.partition("=")
+            if not (expression and NAME.fullmatch(name.strip())):
+                raise InvalidInput(f"--{when}", None, f"expected NAME=CEL, such as 'few={EXAMPLE}', got {text!r}")
+            found += read_invariants({name.strip(): {when: expression}}, f"--{when}", field="")
+    return tuple(found)
 
 
 def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invariant:
