@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -49,20 +50,29 @@ def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None
     assert [effect in each.effect for each in result.groups if effect] == [True] * bool(effect), result
 
 
+def busy_workers(root: psutil.Process) -> list[int]:
+    """Return the children of `root` that have a guard and an operator, from one list of processes: any of them may exit meanwhile."""
+    parents = {each.pid: each.info["ppid"] for each in psutil.process_iter(["ppid"])}
+    children = Counter(parents.values())
+    return [pid for pid, parent in parents.items() if parent == root.pid and children[pid] >= 2]
+
+
 @pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=slow), signal.SIGKILL])
 def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
     command = [sys.executable, "-m", "kubeproof", "operator", plan, "--patience", "600", "--jobs", "2", "--", *widgets.COMMAND]
     with subprocess.Popen(command, cwd=plan.parent, stderr=subprocess.DEVNULL) as process:
         root, end = psutil.Process(process.pid), time.monotonic() + 120
         try:
-            while len([each for each in root.children() if each.children()[1:]]) < 2:  # workers with a guard and an operator
+            while len(busy_workers(root)) < 2:
                 assert time.monotonic() < end
                 time.sleep(0.1)
             descendants = root.children(recursive=True)
         finally:
             process.send_signal(number)
     _, alive = psutil.wait_procs(descendants, timeout=30)
-    assert [each for each in alive if each.status() != psutil.STATUS_ZOMBIE] == []
+    assert [
+        each for each in psutil.process_iter(["status"]) if each in alive and each.info["status"] != psutil.STATUS_ZOMBIE
+    ] == []
 
 
 def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
