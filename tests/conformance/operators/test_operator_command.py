@@ -51,7 +51,7 @@ def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None
 
 
 def busy_workers(root: psutil.Process) -> list[int]:
-    """Return the children of `root` that have a guard and an operator, from one list of processes: any of them may exit meanwhile."""
+    """Return the children of `root` that have a guard and an operator, from one list: a process may exit meanwhile."""
     parents = {each.pid: each.info["ppid"] for each in psutil.process_iter(["ppid"])}
     children = Counter(parents.values())
     return [pid for pid, parent in parents.items() if parent == root.pid and children[pid] >= 2]
