@@ -1,6 +1,7 @@
-# Masters crash at any point, and others go on: no pod is lost, and nobody sees more than was requested.
+# A leader crashes at any point, and another one takes over: no pod is lost, and there are never more than were requested.
 system: failover
 size: {deletions: 1}
+options: {workload: replicaset}
 expected: holds
 distinct:
-  - {size: {}, states: 601}
+  - {size: {}, states: 223}

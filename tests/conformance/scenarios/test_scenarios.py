@@ -94,6 +94,7 @@ NOT_REFINING = {
     "election-timing-operators": "its time is symbolic; the same steps are judged at durations of up to 64 ticks",
     "election-pauses": "the lease is shorter than the axiom `timing` asks for",
     "failover": "its components are those of cluster-..., whose steps are checked",
+    "failover-informers": "likewise",
     "failover-pause": "likewise",
     "failover-deployment": "likewise",
     "failover-statefulset": "likewise",

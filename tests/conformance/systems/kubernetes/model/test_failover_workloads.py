@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 
 
@@ -73,8 +75,15 @@ def test_the_compiled_search_visits_the_same_states() -> None:
     assert (found.statistics, found.witnessed) == (compiled.statistics, compiled.witnessed)
 
 
+def test_only_a_file_without_a_workload_has_the_model_with_informers(tmp_path: Path) -> None:
+    (tmp_path / "own.yaml").write_text("system: failover\nexpected: holds\n")
+    assert not load(str(tmp_path / "own.yaml")).model().is_whole
+    assert not load("failover", ["every_order=true"]).model().is_whole
+    assert load("failover", ["masters=2", "fault=partition", "lag=1", "scalings=1", "symmetry=false"]).model().is_whole
+
+
 def test_hazards_are_reported_with_runs_that_replay() -> None:
-    result = explore("failover", ["workload=replicaset", "fault=pause", "deletions=0"], Limits())
+    result = explore("failover", ["fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
     assert exploration_lines(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
     sarif, junit = io.BytesIO(), io.BytesIO()
@@ -90,12 +99,12 @@ def test_hazards_are_reported_with_runs_that_replay() -> None:
 
 
 def test_a_forbidden_hazard_is_a_violation() -> None:
-    result = explore("failover", ["workload=replicaset", "fault=pause"], Limits(), How(forbids=("two_leaders",)))
+    result = explore("failover", ["fault=pause"], Limits(), How(forbids=("two_leaders",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "two_leaders")
     assert result.details["at"] == {"actor": "controller-manager-0", "step": 1, "line": 2}
     assert replay(str(result.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
     with pytest.raises(InvalidInput, match="two_leaders"):
-        explore("failover", ["workload=replicaset"], Limits(), How(forbids=("two_leader",)))
+        explore("failover", [], Limits(), How(forbids=("two_leader",)))
 
 
 def test_the_steps_of_small_clusters_are_sentences() -> None:
