@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -49,6 +50,7 @@ def _names() -> list[str]:
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
+@click.option("--verbose", is_flag=True, help="Also print the statistics of the search.")
 @cluster_option
 @engine_options
 def explore(
@@ -66,6 +68,7 @@ def explore(
     keep_steps: bool,
     walks: int | None,
     seed: int,
+    verbose: bool,
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -136,7 +139,8 @@ def explore(
         with imported(name) as own:
             return walk(name, own.scenario(settings=settings), walks or 0, seed, limits, forbids)
 
-    return report.judge("exploration", subjects, take_walks if walks else judge, exploration_lines, executor)
+    lines = partial(exploration_lines, verbose=verbose)
+    return report.judge("exploration", subjects, take_walks if walks else judge, lines, executor)
 
 
 def _listed(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, cast
 
 from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
@@ -11,10 +12,14 @@ from kubeproof.conformance.run.properties import ENDED_EARLY
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 INDENT = " " * 10
+STATISTICS = frozenset({"generated", "depth", "outside", "ends", "local_steps", "events", "never", "collision_probability"})
+"""The details that describe the search, and not the system."""
 
 
-def exploration_lines(result: Result) -> list[str]:
-    """The lines of a result. After a violation, statistics are omitted."""
+def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
+    """Return the lines of a result. With `verbose`, they include the statistics of the search."""
+    if not verbose:
+        result = replace(result, details={name: value for name, value in result.details.items() if name not in STATISTICS})
     lines = lines_for_people(result)
     details = result.details
     lines[0] += f"  {printable(summary)}" if (summary := summary_of(result)) else ""
