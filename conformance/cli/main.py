@@ -9,6 +9,7 @@ from __future__ import annotations
 import difflib
 import os
 import sys
+from itertools import chain
 
 import click
 
@@ -39,6 +40,26 @@ INVALID_USE = 3
 INTERRUPTED = 130
 READER_GONE = 141
 """The exit code that shells report after SIGPIPE. With 1 it would look like a violation."""
+GROUPS = {
+    "Your system": (
+        init,
+        verify,
+        manifests,
+        operator,
+        check,
+        report,
+        record,
+        schedule,
+        failover_time,
+        compare,
+        replay,
+        show,
+        export,
+    ),
+    "The reference": (explore, simulate, prove, spec, bugs, serve),
+    "Working on kubeproof": (adapters, interaction, doctor),
+}
+"""The commands, as `--help` lists them."""
 
 
 def main() -> None:
@@ -81,6 +102,12 @@ class _Commands(click.Group):
             raise _ReaderGone from None
         return result
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+        widest = max(map(len, self.commands))
+        for title, commands in GROUPS.items():
+            with formatter.section(title):
+                formatter.write_dl([(f"{each.name:{widest}}", each.get_short_help_str(sys.maxsize)) for each in commands])
+
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         close = difflib.get_close_matches(args[0], self.commands, 1)
         if close and args[0] not in self.commands:
@@ -91,51 +118,20 @@ class _Commands(click.Group):
 @click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
 @click.version_option(package_name="kubeproof")
 def cli() -> None:
-    """Is the design safe, does the code survive every interleaving, did that run obey the spec?
+    """A model checker and conformance harness for Kubernetes: workloads, operators, control planes and Raft.
 
     \b
     Examples:
-      kubeproof init                                  prepare a repository of your own
-      kubeproof verify                                check everything there; elsewhere, everything that ships
-      helm template . | kubeproof manifests -         explore what rollouts, drains and failures do to a chart
-      kubeproof check run.ndjson                      check a recorded run
-      kubeproof check --json *.ndjson.gz              a JSON object for each file
-      kubeproof interaction campaign.txt              run etcd-io/raft's datadriven files on the reference
-      kubeproof simulate raft --nodes 5 --seed 7 --events 20000 --faults crash,partition,loss
-      kubeproof explore two-phase-commit              visit every state of a small system
-      kubeproof prove                                 prove the specifications, for any number of members
-      kubeproof bugs                                  check that each documented bug is found
-      kubeproof replay counterexample.ndjson          reproduce a counterexample
-      kubeproof schedule --cluster all.json --pod web  predict where a pod goes, and why not elsewhere
-      kubeproof operator plan.yaml -- ./manager       test an operator with crashes, stale caches and failovers
-      kubeproof serve                                 serve the reference API to kubectl
+      helm template . | kubeproof manifests -      what can a rollout, a drain or a lost zone do to this chart?
+      kubeproof operator plan.yaml -- ./manager    does this operator survive crashes, stale caches and failovers?
+      kubeproof report logs/                       what happened in this cluster?
+      kubeproof check trace.ndjson                 does this trace follow Raft?
+      kubeproof explore failover                   what can happen when a leader of the control plane fails?
+      kubeproof init && kubeproof verify           check this repository, also in CI
 
     Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
     """
 
 
-for command in (
-    adapters,
-    bugs,
-    check,
-    compare,
-    doctor,
-    explore,
-    export,
-    failover_time,
-    init,
-    interaction,
-    manifests,
-    operator,
-    prove,
-    record,
-    replay,
-    report,
-    schedule,
-    serve,
-    show,
-    simulate,
-    spec,
-    verify,
-):
+for command in chain(*GROUPS.values()):
     cli.add_command(command)

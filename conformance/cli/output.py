@@ -170,13 +170,18 @@ class Report:
         return INTERNAL_ERROR if failed else code
 
     def print(self, result: Result, lines: Lines = lines_for_people) -> Result:
-        """Print a result, and return it as printed: it does not hold if it has checked less than is required."""
-        own = names_of(result)
-        if counted_as(result) is Verdict.HOLDS:
-            result = requiring(substantiated(result), [name for name in self.required if self.is_single or name in own])
+        """Print a result, and return it as printed."""
+        result = self.final(result)
         print(json.dumps(result.as_json()) if self.as_json else "\n".join(lines(result)), flush=True)
         self.annotate(result)
         return result
+
+    def final(self, result: Result) -> Result:
+        """Return the result as it is reported: it does not hold if it has checked less than is required."""
+        if counted_as(result) is not Verdict.HOLDS:
+            return result
+        own = names_of(result)
+        return requiring(substantiated(result), [name for name in self.required if self.is_single or name in own])
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""

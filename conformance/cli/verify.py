@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.groups import print_groups
 from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.operator import configured_job
 from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
@@ -36,10 +37,13 @@ if TYPE_CHECKING:
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep the Runs that show violations in DIR."
 )
+@click.option("--verbose", is_flag=True, help="Print each part of what ships, instead of a line for each group.")
 @keep_steps_option
 @cluster_option
 @engine_options
-def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, cluster: Cluster | None, report: Report) -> int:
+def verify(
+    quick: bool, shipped: bool, out: Path | None, verbose: bool, keep_steps: bool, cluster: Cluster | None, report: Report
+) -> int:
     """Check everything.
 
     In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
@@ -69,7 +73,9 @@ def verify(quick: bool, shipped: bool, out: Path | None, keep_steps: bool, clust
     if project is None:
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
-        return _verify_shipped(20 if quick else 200, limits, cluster, report)
+        from kubeproof.conformance.scenarios.verify import groups
+
+        return print_groups(groups(20 if quick else 200, limits, cluster), report, verbose=verbose)
     for node in project.nodes:
         if not node.scenarios:
             click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
@@ -134,15 +140,6 @@ def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], clus
     for number, subject in by_number.items():
         job = _job(subject)
         yield job._replace(judge=partial(result, number, job))
-
-
-def _verify_shipped(seeds: int, limits: Callable[[], Limits], cluster: Cluster | None, report: Report) -> int:
-    from kubeproof.conformance.scenarios.verify import parts
-
-    results = [report.print(result) for result in parts(seeds, limits, cluster)]
-    if not report.as_json:
-        click.echo(f"{len(results)} parts, {sum(result.verdict is Verdict.HOLDS for result in results)} hold")
-    return report.end(results)
 
 
 def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = False) -> Job:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from hashlib import sha256
@@ -63,20 +63,20 @@ class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
     line: int | None
 
 
-def parts(seeds: int, limits: Callable[[], Limits], executor: Executor | None = None) -> Iterator[Result]:
-    """Yield the results of all parts. Each part is checked when the iterator reaches it, within the limits at that time.
+def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None = None) -> Iterator[tuple[str, Iterable[Result]]]:
+    """Yield the name and the results of each group of parts.
 
-    Without an executor, local processes share the work.
+    Each part is checked when the iterator reaches it, within the limits at that time. Without an executor, local processes
+    share the work.
 
     After an interruption, the next run goes on with the proofs and explorations that were not finished.
     """
-    yield from recorded_runs(PACKAGE / "traces", limits)
-    yield from proven_specifications(limits, executor)
-    yield from interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
-    yield from real_recordings(REAL, limits, executor)
-    yield from explored_scenarios(limits, executor)
-    yield simulated_seeds(seeds, limits, executor)
-    yield from map(Ahead("simulation", simulated_system, [*SIMULATED], limits, executor), SIMULATED)
+    yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
+    yield "proofs", proven_specifications(limits, executor)
+    yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
+    yield "recordings of real components", real_recordings(REAL, limits, executor)
+    yield "explorations", explored_scenarios(limits, executor)
+    yield "simulations", simulations(seeds, limits, executor)
 
 
 def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:
@@ -186,6 +186,12 @@ def _explored_scenario(name: str, limits: Limits) -> Result:
 def _details(result: Result, *figures: str) -> dict[str, object]:
     """These details of a result, and which properties it has checked."""
     return {key: result.details[key] for key in (*figures, "properties", "not_judged") if key in result.details}
+
+
+def simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
+    """Simulate clusters of Raft, and then each of SIMULATED."""
+    yield simulated_seeds(seeds, limits, executor)
+    yield from map(Ahead("simulation", simulated_system, [*SIMULATED], limits, executor), SIMULATED)
 
 
 def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:

@@ -1,0 +1,38 @@
+"""`kubeproof verify --shipped` prints a line for each group, and then what does not hold."""
+
+import json
+
+from kubeproof.conformance.cli.groups import print_groups
+from kubeproof.conformance.cli.main import GROUPS, cli
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+PROVEN = Result("raft", "proof", Verdict.HOLDS, details=judged_as(["one_leader"]))
+EMPTY = Result("empty", "exploration", Verdict.HOLDS, details=judged_as([]))
+WRONG = Result("failover", "exploration", Verdict.VIOLATED, "bound_once", "A pod is bound twice.")
+RESULTS = [("proofs", [PROVEN, PROVEN]), ("explorations", [EMPTY, WRONG, PROVEN])]
+
+
+def test_failures_follow_the_groups(capsys):
+    assert print_groups(RESULTS, Report(as_json=False)) == 1
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[0].startswith("HOLDS     proofs  (2 of 2 hold, ")
+    assert lines[1].startswith("VIOLATED  explorations  (1 of 3 hold, 1 unknown, 1 violated, ")
+    assert [line.split()[:2] for line in lines[2:-1:2]] == [["UNKNOWN", "empty"], ["VIOLATED", "failover"]]
+    assert lines[-1] == "5 parts, 3 hold"
+
+
+def test_a_part_that_checked_nothing_is_no_pass(capsys):
+    assert print_groups([("explorations", [PROVEN, EMPTY])], Report(as_json=False)) == 2
+    assert capsys.readouterr().out.startswith("UNKNOWN   explorations")
+
+
+def test_json_has_every_part(capsys):
+    print_groups(RESULTS, Report(as_json=True))
+    subjects = [json.loads(line)["subject"] for line in capsys.readouterr().out.splitlines()]
+    assert subjects == ["raft", "raft", "empty", "failover", "raft"]
+
+
+def test_the_help_lists_each_command_once():
+    assert sorted(command.name for commands in GROUPS.values() for command in commands) == sorted(cli.commands)
