@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -30,7 +30,8 @@ def _names() -> list[str]:
 def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Report) -> int:
     """Check that each documented bug is found.
 
-    With the bug its property must be violated; without it all properties must hold. Without ID, all bugs are checked.
+    With the bug its property must be violated; without it all properties must hold. With ID, the counterexample is
+    printed; without, all bugs are checked.
 
     \b
     Examples:
@@ -38,21 +39,24 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
       kubeproof bugs raft-vote-granted-twice
     """
     from kubeproof.conformance.scenarios.ahead import local_processes
+    from kubeproof.conformance.scenarios.scenario import bug_named
     from kubeproof.conformance.scenarios.track_record import cause, judge, left_out, load_bugs, reference
 
     scenarios = load_bugs()
     if list_:
         print_table((id_, reference(each), cause(each), str(each.property)) for id_, each in scenarios.items())
         return 0
-    columns = zip(*[(id_, reference(each), str(each.property)) for id_, each in scenarios.items()], strict=True)
-    name, source, broken = (max(map(len, column)) for column in columns)
+    shown = {id_: scenarios[name] for id_ in ids if (name := bug_named(id_)) in scenarios} if ids else scenarios
+    rows = [("bug", "reference", "property"), *[(id_, reference(each), str(each.property)) for id_, each in shown.items()]]
+    name, source, broken = (max(map(len, column)) for column in zip(*rows, strict=True))
 
     def lines(result: Result) -> list[str]:
         if "steps" not in result.details:
             return lines_for_people(result)
         found = str(result.details["reference"]), str(result.property), result.details["steps"], result.details["states"]
         cells = row((result.subject, name), *zip(found, (source, broken, 5, 11), strict=True), (f"{result.seconds:.1f} s", 0))
-        return [f"{coloured(result.verdict)}  {cells}", *([f"          {printable(result.message)}"] if result.message else [])]
+        below = [result.message, *(_counterexample(result) if ids else ())]
+        return [f"{coloured(result.verdict)}  {cells}", *[f"          {printable(each)}" for each in below if each]]
 
     if not report.as_json:
         heads = ("bug", name), ("reference", source), ("property", broken), ("steps", 5), ("     states", 11), ("seconds", 0)
@@ -64,3 +68,11 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
         else:
             click.echo(f"left out: {id_}: {why}", err=True)
     return report.judge("bug", chosen, judge, lines, cluster or local_processes(len(chosen)))
+
+
+def _counterexample(result: Result) -> list[str]:
+    """Return the violation that the bug causes, the steps that lead to it, and the command that replays them."""
+    details = result.details
+    if details["replay"] is None:
+        return []
+    return [f"with the bug: {details['violation']}", *cast(list[str], details["story"]), f"replay: {details['replay']}"]

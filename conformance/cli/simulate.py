@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     "--faults", metavar="NAME,...", help="Faults of the environment: crash, partition and others. cluster, etcd: or `all`."
 )
 @click.option("--workload", metavar="NAME,...", help="cluster: what people do besides running applications.")
-@click.option("--bug", multiple=True, metavar="NAME", help="Switch on a documented bug. Repeatable.")
+@click.option("--bug", multiple=True, metavar="NAME", help="Inject a documented bug. Repeatable.")
 @click.option("--option", "options", multiple=True, metavar="NAME[=VALUE]", help="raft: a setting of the members. Repeatable.")
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")
 @click.option("--out", type=click.Path(dir_okay=False), metavar="FILE", help="Write the Run to FILE.")
@@ -51,7 +51,7 @@ def simulate(
     Examples:
       kubeproof simulate raft --nodes 5 --seed 7 --events 20000 --faults crash,partition,loss,duplicate,reorder
       kubeproof simulate raft --option pre_vote --option disk_ms=1-5 --faults membership,compaction --liveness
-      kubeproof simulate raft --seed 3 --faults crash --bug vote_not_stored --out violated.ndjson
+      kubeproof simulate raft --seed 3 --faults crash --bug raft-vote-not-stored --out violated.ndjson
       kubeproof simulate raft --seeds 100 --faults crash,partition
       kubeproof simulate etcd --seeds 20 --faults all
       kubeproof simulate cluster --masters 3 --nodes 50 --seed 7 --faults crash,partition,pause
@@ -68,6 +68,10 @@ def simulate(
         )
     for name in {"faults", "workload"} & given.keys():
         given[name] = [each for each in given[name].split(",") if each]
+    if "bug" in given:
+        from kubeproof.conformance.scenarios.scenario import switches
+
+        given["bug"] = tuple(switches(given["bug"]))
     if "options" in given:
         given["options"] = read_options(given["options"])
     executor: Executor | None = cluster

@@ -161,10 +161,11 @@ def simulate(
 ) -> Simulated:
     """Simulate a cluster of Raft, checked while it runs. The same arguments give the same Run.
 
-    `faults` are those of the environment, such as crash and partition; `bugs` documented ones that are switched on. With
+    `faults` are those of the environment, such as crash and partition; `bugs` documented ones to inject. With
     `liveness` all faults stop at the end, and the cluster must make progress. `out` is the file for the Run. Raises InvalidInput
     for unknown names.
     """
+    from kubeproof.conformance.scenarios.scenario import switches
     from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
 
     limits, target = Limits(time_limit_s, memory_limit_mb), None if out is None else os.fspath(out)
@@ -174,7 +175,7 @@ def simulate(
         seed=seed,
         events=events,
         faults=[*faults],
-        bug=(*bugs,),
+        bug=(*switches(bugs),),
         liveness=liveness,
         out=target,
         limits=limits,

@@ -134,6 +134,30 @@ def shipped(group: str = QUICK) -> list[Path]:
     return sorted((FOLDER / group).glob("*.yaml"))
 
 
+def bug_named(name: str) -> str:
+    """Return the name of the documented bug that this switch injects. Any other name is returned as it is.
+
+    A bug is named after its scenario. Switches are the fields that `impl/` reads, and their names are aliases.
+    """
+    if not name.isidentifier():
+        return name
+    paths = [path for path in shipped(BUGS) if name in path.read_text("utf-8")]
+    having = [(len(bugs), path.stem) for path in paths if name in (bugs := _read(path, path.stem)[0].bugs)]
+    return min(having, default=(0, name))[1]
+
+
+def switches(names: Iterable[str]) -> list[str]:
+    """Return the switches that inject these bugs. Any other name is returned as it is."""
+    paths = {path.stem: path for path in shipped(BUGS)} if (names := [*names]) else {}
+    found: list[str] = []
+    for name in names:
+        own = _read(paths[name], name)[0].bugs if name in paths else [name]
+        if not own:
+            raise InvalidInput("bugs", None, f"{name} has no switch: its cause is a setting, as `kubeproof bugs --list` says")
+        found += own
+    return found
+
+
 def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Scenario:
     """Load a shipped scenario or the user's own file, with `KEY=VALUE` settings. InvalidInput names the field and its line.
 
@@ -169,7 +193,7 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     _require_known("options", scenario.options, options)
     for key, option in scenario.options.items():
         _require_fits(f"options.{key}", option, options[key], choices.get(key, ()))
-    scenario.size = sizes | scenario.size
+    scenario.size, scenario.bugs = sizes | scenario.size, switches(scenario.bugs)
     for position, each in enumerate(scenario.distinct):
         _require_known(f"distinct[{position}].size", each.size, sizes)
         each.size = scenario.size | each.size
@@ -213,7 +237,7 @@ def _path(name: str) -> Path:
     if "/" in name or name.endswith((".yaml", ".yml")):
         return Path(name)
     ships = [FOLDER / group / f"{name}.yaml" for group in GROUPS]
-    return next((path for path in ships if path.exists()), ships[0])
+    return next((path for path in ships if path.exists()), None) or FOLDER / BUGS / f"{bug_named(name)}.yaml"
 
 
 def _require_known(field: str, given: Iterable[str], known: Iterable[str]) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
@@ -13,7 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import BUGS, Scenario, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, Scenario, bug_named, load, shipped
 
 
 def load_bugs() -> dict[str, Scenario]:
@@ -53,11 +54,13 @@ def left_out(scenario: Scenario) -> str | None:
 
 
 def judge(id_: str, limits: Limits) -> Result:
-    """Check a documented bug."""
-    paths = {path.stem: path for path in shipped(BUGS)}
-    if id_ not in paths:
-        raise InvalidInput(id_, None, f"no such bug{similar(id_, paths)}; `kubeproof bugs --list` lists them")
-    return judge_scenario(id_, _load(paths[id_]), limits)
+    """Check a documented bug, which is given by its name or by its switch."""
+    paths, name = {path.stem: path for path in shipped(BUGS)}, bug_named(id_)
+    if name in paths:
+        return replace(judge_scenario(name, _load(paths[name]), limits), subject=id_)
+    if name in known_bugs():
+        raise InvalidInput(id_, None, f"no scenario explores this bug; inject it with `kubeproof simulate --bug {id_}`")
+    raise InvalidInput(id_, None, f"no such bug{similar(id_, [*paths, *known_bugs()])}; `kubeproof bugs --list` lists them")
 
 
 def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
@@ -85,6 +88,9 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
         "states": on.details["distinct"],
         "counterexample": on.details["counterexample"],
         "refused_by": refused_by,
+        "violation": on.message,
+        "story": [each["what"] for each in cast(Sequence[Mapping[str, str]], on.details.get("evidence", ()))],
+        "replay": on.details.get("replay"),
     }
     return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - begun, details)
 
@@ -94,11 +100,11 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
         if result.verdict is Verdict.UNKNOWN:
             return Verdict.UNKNOWN, f"{which}: {result.message}"
     if off.verdict is not Verdict.HOLDS:
-        return Verdict.VIOLATED, f"off: expected holds, seen {off.property}: {off.message}"
+        return Verdict.VIOLATED, f"off: expected holds, got {off.property}: {off.message}"
     if (on.verdict, on.property) != (Verdict.VIOLATED, scenario.property):
         return (
             Verdict.VIOLATED,
-            f"on: expected a violation of {scenario.property}, seen {on.property or on.verdict}: {on.message}",
+            f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}",
         )
     for spec, reason in scenario.bug.refused_by.items() if scenario.bug is not None else ():
         judged = cast(Mapping[str, Mapping[str, Mapping[str, int]]], on.details.get("refines", {}))
@@ -107,5 +113,5 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
             return Verdict.UNKNOWN, f"on: not judged by {spec}: {why}"
         seen = judged[spec]["refused_by"]
         if reason not in seen:
-            return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, seen {', '.join(seen) or 'none'}"
+            return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(seen) or 'none'}"
     return Verdict.HOLDS, ""

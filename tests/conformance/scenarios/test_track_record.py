@@ -70,7 +70,9 @@ def test_a_bug_is_found_and_its_control_is_silent() -> None:
     details = dict(result.details)
     assert Path(str(details.pop("counterexample"))).exists()
     assert details.pop("states") == bugs.load_bugs()[TWICE].pinned()
-    assert isinstance(details.pop("steps"), int)
+    assert len(details.pop("story")) == details.pop("steps")
+    assert details.pop("replay").startswith("kubeproof replay ")
+    assert details.pop("violation").startswith("No two members lead the same term.")
     assert details == {
         "bug": TWICE,
         "reference": "section 5.2",
@@ -157,7 +159,7 @@ def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:
     other = msgspec.structs.replace(twice.bug, refused_by={"raft": "grant_vote.up_to_date"})
     result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, bug=other), Limits())
     assert result.verdict is Verdict.VIOLATED
-    assert result.message == "on: expected steps rejected by grant_vote.up_to_date of raft, seen grant_vote.voted_for_no_other"
+    assert result.message == "on: expected steps rejected by grant_vote.up_to_date of raft, got grant_vote.voted_for_no_other"
 
 
 def planted(**changes: Any) -> Scenario:
@@ -169,20 +171,20 @@ def planted(**changes: Any) -> Scenario:
 def test_a_control_that_is_violated_is_no_pass() -> None:
     result = bugs.judge_scenario("planted", planted(), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "violated", "violated")
-    assert result.message.startswith("off: expected holds, seen reads_a_write")
+    assert result.message.startswith("off: expected holds, got reads_a_write")
 
 
 def test_a_bug_that_is_not_found_is_no_pass() -> None:
     result = bugs.judge_scenario("planted", planted(size={"servers": 1, "clients": 2}), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "holds")
-    assert result.message.startswith("on: expected a violation of reads_a_write, seen holds")
+    assert result.message.startswith("on: expected a violation of reads_a_write, got holds")
 
 
 def test_another_property_than_expected_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "violated")
-    assert "expected a violation of log_matching, seen election_safety" in result.message
+    assert "expected a violation of log_matching, got election_safety" in result.message
 
 
 def test_a_control_that_proves_nothing_is_no_pass() -> None:
@@ -193,7 +195,7 @@ def test_a_control_that_proves_nothing_is_no_pass() -> None:
     assert result.message == "off: no step changes the initial state within terms=0"
     result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits())
     assert (result.verdict, result.details["off"]) == (Verdict.VIOLATED, "violated")
-    assert "seen sometimes" in result.message
+    assert "got sometimes" in result.message
 
 
 def test_a_limit_is_unknown() -> None:

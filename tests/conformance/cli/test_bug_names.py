@@ -1,0 +1,31 @@
+"""A documented bug has one name, which every command accepts. The name of its switch is an alias."""
+
+import json
+
+import pytest
+
+from kubeproof.conformance.scenarios.scenario import bug_named, load, switches
+from tests import commands
+
+NAME, SWITCH = "controller-stale-leader", "any_state_at_the_start"
+
+
+@pytest.mark.parametrize("name", [NAME, SWITCH])
+def test_either_name_is_accepted(name, tmp_path):
+    (tmp_path / "own.yaml").write_text(f"system: control-plane\nexpected: violated\nbugs: [{name}]\n")
+    assert (bug_named(name), switches([name])) == (NAME, [SWITCH])
+    assert load(name) == load(NAME)
+    assert load(str(tmp_path / "own.yaml")).bugs == [SWITCH]
+
+
+def test_bugs_prints_the_counterexample():
+    done = commands.run(["bugs", SWITCH])
+    assert done.returncode == 0
+    assert "with the bug: There are never more pods than replicas." in done.stdout
+    assert "3. controller-manager crashes" in done.stdout
+    assert "replay: kubeproof replay " in done.stdout
+
+
+def test_simulate_injects_a_bug_by_its_name():
+    done = commands.run(["simulate", "raft", "--json", "--seed", "3", "--faults", "crash", "--bug", "raft-vote-not-stored"])
+    assert json.loads(done.stdout)["property"] == "durable_state"
