@@ -1,4 +1,37 @@
-"""The controllers of kube-controller-manager: each brings some objects closer to what is specified."""
+"""The controllers of kube-controller-manager: each brings some objects closer to what is specified.
+
+A controller is a pure step. It names the collections that it watches, and the keys that a change of an object concerns.
+`reconcile` takes a view, what the last step for the key has remembered, the key, and the time. It yields requests, each of
+which gets its response, and reports (impl/client/reports.py), which become Events. There is no other state, clock or
+randomness, so the same code runs in a server, in tests and in checks of traces.
+
+>>> from kubeproof.impl.client.requests import NAMESPACES
+>>> from kubeproof.impl.client.view import Key, View
+>>> from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
+>>> view, key = View(), Key("", "demo")
+>>> view.put(NAMESPACES, key, {"metadata": {"name": "demo"}, "status": {"phase": "Active"}})
+>>> step = SERVICE_ACCOUNT.reconcile(view, None, key, 0)
+>>> next(step).path
+'/api/v1/namespaces/demo/serviceaccounts'
+
+impl/client/manager.py runs controllers with shared informers and a work queue for each. It takes no step for a key before the
+view contains what the last step for that key has written.
+
+Each controller is one file:
+
+- deployment, replica_set (also ReplicationControllers), stateful_set, daemon_set and job create, replace and delete pods.
+- cron_job creates Jobs by a schedule, and autoscaler scales anything that has a `scale` subresource.
+- events reports what the controllers of workloads and claims have done, or why they cannot.
+- endpoint_slice, endpoints and endpoint_slice_mirroring publish the addresses of the pods of a Service.
+- garbage_collector deletes what has no owner, in the background or foreground, or orphans it.
+- namespace, service_account, tokens and root_certificates furnish a namespace and empty it.
+- node_lifecycle, node_conditions, taint_eviction and pod_garbage_collector notice unreachable nodes and evict their pods.
+- node_ipam gives each node a range of pod addresses.
+- volume_binder, volume_protection and ephemeral_volume bind claims to the best volumes, and keep those in use.
+- resource_quota counts what a namespace uses, and role_aggregation collects the rules of aggregated ClusterRoles.
+
+The kubelet is in impl/node. Load balancers, routes and the provisioner of disks are in impl/cloud.
+"""
 
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.controllers.autoscaler import autoscaler

@@ -1,4 +1,53 @@
-"""The watches of impl/store as a system to explore: clients whose streams end, and members that apply one log at their pace."""
+"""The watches of impl/store as a system to explore: clients whose streams end, and members that apply one log at their pace.
+
+Components are `member 0`, ..., `client 0`, ..., and the `log`. A member's state is that of its server, including watches and
+streams, and the entries that it has received; a client's state is the events received by each of its watches, and the member at
+which its stream ends.
+
+These are the events:
+
+- `propose`, `propose_compaction`: the next write of a script, or a compaction, is appended to the log; one of `proposals`,
+  `compactions`.
+- `apply`, `replay`: a member applies the next entry: its synced watches are notified, or become victims.
+- `backend_commit`, `crash`: all writes so far survive a crash; a crash ends all streams of the member, which restarts
+  immediately; one of `crashes`.
+- `open_stream`: a client opens a stream at any member, with all its watches: at first from revision `start`, later after the
+  last revision that it has received, as an event or as progress.
+- `sync_unsynced`: the watch that is furthest behind reads `batch` revisions of the history, or is canceled if they are
+  compacted.
+- `retry_victims`: responses that found no capacity are put on their streams, as far as there is capacity now.
+- `send`: the first response on a stream arrives at its client.
+- `request_progress`, `notify_progress`: a client requests progress; with `notifications` the periodic notifications are due.
+  One of `progress`.
+- `stream_ends`: a stream breaks, and all responses waiting on it are lost; one of `breaks`.
+- `restore_snapshot`: a member that lags behind gets the store of another one, and its streams continue; one of `snapshots`.
+
+The oracle is the result of the log (conformance/systems/store/model/history.py), without index, backend or compaction. In every
+state each client is compared with it. The properties have the same names and meanings as in models/watch.py: etcd's API
+guarantees, and further checks of its robustness tests.
+
+`progress_is_told` is checked with `any_progress`.
+
+`catches_up` and `progress_is_told` are AG EF: no watch gets stuck. No progress is reported while a watch of the stream waits
+for a later revision (etcd watchable_store.go, progressIfSync). That includes a watch that was just resumed at the next
+revision.
+
+Exploration also reaches the witnesses: a victim, a canceled watch, one of a future revision, a stream that was lost with events
+received, progress.
+
+The model makes these abstractions:
+
+- The log is assumed, as for the store. It is a script: each revision has the same changes in all runs, but compactions happen
+  at any moment. With `mixed` the script has a transaction with two keys, a deletion, and a key that not every watch wants.
+- Responses in flight wait on the stream. A client that does not read is one to which nothing is sent for a while: the channel
+  has capacity for `room` responses. Further delays by a network would only lengthen the same queue.
+- The creation of a watch is confirmed in the same step. Until then its client could receive nothing else.
+- Records of a compaction are removed immediately, and a snapshot comes from a member with a higher revision. Later removal of
+  records, and crashes in between, are explored in `store-...`.
+- Watches that begin "now" (start revision 0), cancellation by clients, fragments and previous values are not explored here, but
+  covered by the tests of the hub (tests/impl/store/test_watch_promises.py).
+- Notifications are not required by the specification, premature ones are not modelled there, and a response is a set of events.
+"""
 
 from kubeproof.conformance.systems.watch.model.model import WatchSystem, model
 
