@@ -33,7 +33,6 @@ ROOT = Path(__file__).parent.parent
 BLOCK = re.compile(r"^```console(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SESSION = re.compile(r"^```console session(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)")
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
@@ -150,21 +149,3 @@ def test_excerpts_are_in_their_files(page: str, file: str, text: str) -> None:
 def test_there_are_examples() -> None:
     assert {"README.md"} <= {example.page for example in examples()}
     assert {"CONTRIBUTING.md"} <= {page for page, _, _ in excerpts()}
-
-
-def anchors(page: Path) -> set[str]:
-    """The names by which links reach the headings of a page, as code hosts make them."""
-    headings = re.findall(
-        r"^#+ (.*)$", re.sub(r"^```.*?^```$", "", page.read_text(), flags=re.MULTILINE | re.DOTALL), re.MULTILINE
-    )
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_somewhere(page: Path) -> None:
-    missing = []
-    for target, anchor in LINK.findall(page.read_text()):
-        file = page.parent / target if target else page
-        if not file.exists() or (anchor and file.suffix == ".md" and anchor not in anchors(file)):
-            missing.append(f"{target}#{anchor}")
-    assert not missing

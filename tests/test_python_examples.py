@@ -1,25 +1,26 @@
-"""Every Python example with a prompt in docs/ prints what the page says."""
+"""The examples in the docstrings of the reference's packages print what they say."""
 
 from __future__ import annotations
 
 import doctest
-import re
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parent.parent
-BLOCK = re.compile(r"^```python\n(>>> .*?)^```$", re.MULTILINE | re.DOTALL)
-PAGES = {path.name: "\n".join(found) for path in (ROOT / "docs").rglob("*.md") if (found := BLOCK.findall(path.read_text()))}
+IMPL = Path(__file__).parent.parent / "impl"
+PACKAGES = sorted(file.parent.name for file in IMPL.glob("*/__init__.py") if ">>> " in file.read_text())
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_examples(page: str) -> None:
-    examples = doctest.DocTestParser().get_doctest(PAGES[page], {}, page, page, 0)
+@pytest.mark.parametrize("package", PACKAGES)
+def test_examples(package: str) -> None:
+    text = import_module(f"kubeproof.impl.{package}").__doc__
+    assert text
+    examples = doctest.DocTestParser().get_doctest(text, {}, package, package, 0)
     report: list[str] = []
     failed, tried = doctest.DocTestRunner(verbose=False).run(examples, out=report.append)
     assert (failed, tried > 0) == (0, True), "".join(report)
 
 
 def test_there_are_examples() -> None:
-    assert {"etcd.md", "store.md"} <= PAGES.keys()
+    assert {"controllers", "etcd", "scheduler", "store"} <= {*PACKAGES}

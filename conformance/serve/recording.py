@@ -1,4 +1,4 @@
-"""Writes what an API server does as a Run (docs/apiserver.md). Its requests can be sent again, with the same answers."""
+"""Writes what an API server does as a Run (docs/run-format.md). Its requests can be sent again, with the same answers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How the containers of real workloads appear to behave, although none of them runs (docs/test-suites.md).
+"""How the containers of real workloads appear to behave, although none of them runs (docs/control-plane.md).
 
 Containers that are meant to exit succeed, and all others become ready. Rules for images, and annotations, override this.
 """

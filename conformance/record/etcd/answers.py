@@ -1,4 +1,4 @@
-"""Sends a request to a real etcd, and returns it with its answer as a line of recorded answers (format: docs/store.md)."""
+"""Sends a request to a real etcd, and returns it with its response as a line of a recording (docs/recorded-answers.md)."""
 
 from __future__ import annotations
 

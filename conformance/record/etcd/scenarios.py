@@ -1,7 +1,8 @@
 """Findings in etcd (docs/findings): for each, a few requests to a new server on loopback that show whether it has the bug.
 
 The answers, and whether the server panics and serves again after a restart on the same data, are recorded as a case, which
-`kubeproof check` compares with impl/store (docs/store.md). Scenarios with watches or three members are recorded as a Run.
+`kubeproof check` compares with impl/store (docs/recorded-answers.md). Scenarios with watches or three members are recorded as a
+Run.
 """
 
 from __future__ import annotations

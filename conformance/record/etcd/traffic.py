@@ -1,4 +1,4 @@
-"""Seeded requests, in the JSON of recorded answers (docs/store.md). They depend on the seed and the answers alone.
+"""Seeded requests, in the JSON of recorded answers (docs/recorded-answers.md). They depend on the seed and the answers alone.
 
 No lease ever expires: times to live are 10^6 s and more, and a shorter lease is revoked by the next request. There are at most
 12 keys, because up to this number etcd's sort is stable (Go's sort.Sort uses insertion sort).

@@ -128,10 +128,10 @@ def every_command(group: click.Group = cli, name: str = "") -> Iterator[tuple[st
 
 @pytest.mark.parametrize(("name", "command"), [*every_command()], ids=lambda each: each if isinstance(each, str) else "")
 def test_every_option_is_documented(name: str, command: click.Command) -> None:
-    _, results, *sections = re.split(r"^## ", (ROOT / "docs" / "command-line.md").read_text(), flags=re.MULTILINE)
-    section = next(text for text in sections if name in text.partition("\n")[0].split(", "))
+    sections = re.split(r"^## ", (ROOT / "docs" / "reference" / "commands.md").read_text(), flags=re.MULTILINE)
+    section = next(text for text in sections if text.startswith(f"{name}\n"))
     options = [option for each in command.params for option in each.opts if option.startswith("--")]
-    assert [option for option in options if f"`{option}" not in section + results] == []
+    assert [option for option in options if not re.search(rf"[` ]{option}[` ]", section)] == [], "run python -m tools.manual"
 
 
 def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytest.CaptureFixture[str]) -> None:

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.fast
 
 def test_the_pages_are_current() -> None:
     made = {path.name: path.read_text() for path in FOLDER.glob("*.md")}
-    assert made == pages(), "run python -m kubeproof.conformance.proofs.pages"
+    assert made == pages(), "run python -m tools.manual"
 
 
 def test_a_page_tells_everything() -> None:

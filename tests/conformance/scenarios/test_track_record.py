@@ -34,7 +34,7 @@ def test_the_reference_is_where_the_bug_is_declared() -> None:
     assert bugs.reference(bugs.load_bugs()["store-lone-tombstone"]) == "etcd#19179"
 
 
-SCHEDULED = "reproduced by a schedule of the simulator; docs/exploring-raft.md says why no search here finds it"
+SCHEDULED = "reproduced by a schedule of the simulator; the docstring of raft/model says why no search finds it"
 ONE_REQUEST = "one request shows it in any state, and the models do not send it; tests/impl has a test with the bug and without"
 WITHOUT_A_ROW = {
     "bootstrapped_with_other_peers": SCHEDULED,

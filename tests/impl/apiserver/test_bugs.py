@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,7 +10,6 @@ import pytest
 from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.bugs import KNOWN_BUGS
 from kubeproof.impl.apiserver.server_endpoints import register
-from kubeproof.impl.client.bugs import KNOWN_BUGS as CLIENT_BUGS
 from kubeproof.tests.impl.apiserver.client import in_default, names
 from kubeproof.tests.impl.apiserver.servers import Servers
 
@@ -186,12 +184,3 @@ def test_another_server_may_accept_objects_until_it_has_seen_the_deletion() -> N
     assert [servers.send(number, "POST", path, named(f"m{number}"))[0] for number in (0, 1)] == [403, 201]
     servers.catch_up(1)
     assert servers.send(1, "POST", path, named("later"))[0] == 403
-
-
-def test_the_manual_lists_every_bug() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "apiserver.md").read_text()
-    table = page.partition("<!-- table: apiserver -->")[2].partition("<!-- end -->")[0]
-    rows = [
-        f"| `{name}` | {each.reference} | {each.sentence} | {each.kind} |" for name, each in {**KNOWN_BUGS, **CLIENT_BUGS}.items()
-    ]
-    assert [line for line in table.splitlines() if line.startswith("| `")] == rows

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -52,18 +51,6 @@ def test_simulated_clusters_have_more_gaps(is_simulated: bool) -> None:
     request = Request("POST", in_default("replicationcontrollers"), body=body)
     response = server.run(server.api.handle(request, replace(server.context(), is_simulated=is_simulated)))
     assert (response.code, len(response.warnings)) == (201, is_simulated)
-
-
-def test_the_manual_lists_the_table() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "unimplemented.md").read_text()
-    table = page.partition("<!-- table: gaps -->")[2].partition("<!-- end -->")[0]
-    assert table.strip().splitlines()[2:] == [*map(row, GAPS)]
-
-
-def row(gap: Gap) -> str:
-    part = f"`/{gap.subresource}`" if gap.subresource else gap.field and f"`{gap.field}`"
-    kinds = ", ".join(BY_RESOURCE[each].name for each in gap.resources)
-    return f"| {kinds} | {part or 'all'} | {gap.only_simulated * 'with `--masters`: '}{gap.consequence} |"
 
 
 @pytest.mark.parametrize("name", ["typo", "../x"])

@@ -5,18 +5,15 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from kubeproof.impl.client.bugs import KNOWN_BUGS as CLIENT_BUGS
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, LEASES, NODES, PODS, SECRETS, SERVICE_ACCOUNTS
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.client.view import Key, View
-from kubeproof.impl.cloud.bugs import KNOWN_BUGS as CLOUD_BUGS
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.bugs import KNOWN_BUGS, NO_BUGS, Bugs
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
@@ -29,7 +26,6 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.controllers.tokens import tokens
-from kubeproof.impl.node.bugs import KNOWN_BUGS as NODE_BUGS
 from tests.impl.apiserver.client import MAPS, MERGE, in_default, names
 from tests.impl.apiserver.servers import Servers
 from tests.impl.controllers.world import World
@@ -323,11 +319,3 @@ def test_collections_can_be_late() -> None:
     world.create("a")
     world.settle(late=(CONFIG_MAPS,))
     assert not world.manager.view.all(CONFIG_MAPS)
-
-
-def test_the_manual_lists_every_bug() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "control-plane.md").read_text()
-    table = page.partition("<!-- table: controllers -->")[2].partition("<!-- end -->")[0]
-    known = KNOWN_BUGS | CLIENT_BUGS | NODE_BUGS | CLOUD_BUGS
-    rows = [f"| `{name}` | {each.reference} | {each.sentence} | {each.kind} |" for name, each in known.items()]
-    assert [line for line in table.splitlines() if line.startswith("| `")] == rows

@@ -38,16 +38,6 @@ def test_every_bug_has_a_test() -> None:
     assert [name for name in KNOWN_BUGS if name not in text] == []
 
 
-def test_the_page_lists_them() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "etcd.md").read_text(encoding="utf-8")
-    table = page.partition("<!-- table: etcd -->")[2].partition("<!-- end -->")[0]
-    rows = [
-        f"| `{name}` | {bug.reference.removesuffix(' (docs/etcd.md)')} | {bug.sentence} | {bug.kind} |"
-        for name, bug in KNOWN_BUGS.items()
-    ]
-    assert table.strip().splitlines()[2:] == rows
-
-
 def alone(options_: MemberOptions, disk: Disk | None = None) -> Member:
     member = Member(1, options_, disk or Disk(), lambda ticks: ticks)
     if disk is None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 
 import pytest
 
@@ -194,10 +193,3 @@ def nodes_of_a_pod(server_bugs: ServerBugs) -> list[str]:
 def test_the_api_server_binds_a_pod_once() -> None:
     assert nodes_of_a_pod(ServerBugs()) == ["a", "a"]
     assert nodes_of_a_pod(ServerBugs(bound_pods_bound_again=True)) == ["a", "b"]
-
-
-def test_the_manual_lists_every_bug() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "scheduler.md").read_text()
-    table = page.partition("<!-- table: scheduler -->")[2].partition("<!-- end -->")[0]
-    rows = [f"| `{name}` | {each.reference} | {each.sentence} | {each.kind} |" for name, each in KNOWN_BUGS.items()]
-    assert [line for line in table.splitlines() if line.startswith("| `")] == rows

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -137,10 +136,3 @@ def test_bug(situation):
 
 def test_every_bug_has_a_situation():
     assert {each.__name__ for each in WITH_AND_WITHOUT} == KNOWN_BUGS.keys()
-
-
-def test_the_manual_lists_every_bug():
-    page = (Path(__file__).parents[3] / "docs" / "scheduler.md").read_text()
-    table = page.partition("<!-- table: scheduler plugins -->")[2].partition("<!-- end -->")[0]
-    rows = [f"| `{name}` | {each.reference} | {each.sentence} | {each.kind} |" for name, each in KNOWN_BUGS.items()]
-    assert [line for line in table.splitlines() if line.startswith("| `")] == rows

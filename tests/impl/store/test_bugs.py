@@ -72,16 +72,6 @@ def test_every_bug_has_a_test() -> None:
     assert [name for name in KNOWN_BUGS if f'"{name}"' not in text] == []
 
 
-def test_the_page_lists_them() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "store.md").read_text(encoding="utf-8")
-    table = page.partition("<!-- table: store -->")[2].partition("<!-- end -->")[0]
-    rows = [
-        f"| `{name}` | {bug.reference.removesuffix(' (docs/store.md)')} | {bug.sentence} | {bug.kind} |"
-        for name, bug in KNOWN_BUGS.items()
-    ]
-    assert table.strip().splitlines()[2:] == rows
-
-
 # ---- compaction and restart
 
 

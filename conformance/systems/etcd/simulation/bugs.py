@@ -1,4 +1,4 @@
-"""The seeds at which a simulated cluster of etcd shows each documented bug (docs/simulating-etcd.md)."""
+"""The seeds at which a simulated cluster of etcd shows each documented bug (docs/reference/bugs.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The documented bugs that simulated clusters show. docs/cluster.md has them as a table."""
+"""The documented bugs that simulated clusters show. docs/reference/bugs.md lists them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import NamedTuple
 class Found(NamedTuple):
     """With the bug, the seed violates the property; without it, everything holds.
 
-    Seeds change with all that changes Runs: tests/conformance/systems/kubernetes/simulation/bug_tables.py looks for new ones.
+    Seeds change with all that changes Runs: tests/conformance/systems/kubernetes/simulation/seeds.py looks for new ones.
     """
 
     bug: str

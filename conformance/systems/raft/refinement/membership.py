@@ -56,7 +56,7 @@ class Shown(tuple[Entry, ...]):
 EMPTY: Log = Shown((Entry(0, 0),))
 
 BEYOND = ("compactions", "pre_vote", "heartbeats", "endless_heartbeats", "reads")
-"""Features of a setup that this map does not cover (docs/fidelity.md)."""
+"""Features of a setup that this map does not cover (docs/specifications/membership.md)."""
 
 
 class Place(NamedTuple):

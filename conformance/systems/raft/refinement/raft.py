@@ -41,7 +41,7 @@ FUTURE = frozenset({MessageType.MsgPreVote, MessageType.MsgPreVoteResp})
 """Messages that may carry a term in which no member has campaigned."""
 
 BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
-"""Features of a setup that this map does not cover (docs/fidelity.md)."""
+"""Features of a setup that this map does not cover (docs/specifications/raft.md)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,7 +30,7 @@ from kubeproof.models.logic.formulas import Sort
 from kubeproof.models.raft import Index, Node, Quorum, Term
 
 BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
-"""Features of a setup that this map does not cover (docs/fidelity.md)."""
+"""Features of a setup that this map does not cover (docs/specifications/reads.md)."""
 
 NO_CLOCKS = "read_by_lease is not possible: its guard lease_holds is not known to hold, as explored members have no clocks"
 

@@ -51,7 +51,7 @@ def varied_settings(seed: int) -> Settings:
     """Options of every kind, drawn from the seed.
 
     Asynchronous storage writes are combined with `vote_request_after_write`: the order of the original has a known flaw
-    (docs/bugs.md, vote_request_before_write), which is demonstrated separately. Reads are never lease-based: those are
+    (the bug vote_request_before_write), which is demonstrated separately. Reads are never lease-based: those are
     linearizable only under a bound on clocks that varied worlds do not satisfy.
     """
     stream = Stream(seed, "settings")

@@ -64,7 +64,7 @@ def plan_of(
     ordered_faults = _known("--faults", faults, ENVIRONMENT_FAULTS)
     ordered_bugs = _known("--bug", bugs, BUGS)
     settings = replace(Settings(), **{**needed_options(ordered_bugs), **options})
-    # Lease-based reads need a stricter bound on clocks than this world satisfies (docs/bugs.md). They are checked only on
+    # Lease-based reads need a stricter bound on clocks than this world satisfies (__init__.py). They are checked only on
     # request.
     reads = not settings.lease_based_reads or "lease_outlives_election" in ordered_bugs
     return _checked(Plan(nodes, seed, events, ordered_faults, ordered_bugs, settings, reads, liveness))
@@ -108,7 +108,7 @@ def _require_range(name: str, value: int | tuple[int, int], least: int, most: in
 def varied_plan(seed: int, events: int) -> Plan:
     """Size, options and environment drawn from the seed, with each fault at a high probability, followed by a check of recovery.
 
-    A cluster that starts with one voter gets no reads: a single voter serves them at once, which is a known flaw (docs/bugs.md,
+    A cluster that starts with one voter gets no reads: a single voter serves them at once, which is a known flaw (the bug
     single_voter_reads_at_once).
     """
     stream = Stream(seed, "plan")

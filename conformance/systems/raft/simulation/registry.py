@@ -1,7 +1,7 @@
 """Every bug that can be switched on: its cause, the property that it violates, and the schedule that shows it.
 
 The switches are in the code that they change: in the library (impl/raft/bugs.py) and in the application (impl/cluster/bugs.py).
-Flaws of the original are switched by options. The tables in docs/bugs.md are generated from this one.
+Flaws of the original are switched by options. docs/reference/bugs.md lists them all.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The types of recorded requests and answers: one JSON object a line (docs/store.md describes the format).
+"""The types of recorded requests and answers: one JSON object a line (docs/recorded-answers.md describes the format).
 
 Fields have their protobuf names, and are left out where they have proto3's default. Bytes are strings whose code points are the
 bytes. Enums are names, or numbers where etcd has no name.

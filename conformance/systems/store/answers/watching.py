@@ -1,8 +1,8 @@
 """Compares the responses on a watch stream, recorded or live, with those of impl/store, for each watch.
 
-What etcd does not determine is not judged (docs/store.md): the order between watches, whether a response arrives a step later,
-the number of progress notifications, how the events of a watcher that catches up are divided into responses, and whether it has
-caught up when progress is requested.
+What etcd does not determine is not judged (docs/recorded-answers.md): the order between watches, whether a response arrives a
+step later, the number of progress notifications, how the events of a watcher that catches up are divided into responses, and
+whether it has caught up when progress is requested.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Writes requests and responses of impl/store as the JSON of recorded answers (docs/store.md)."""
+"""Writes requests and responses of impl/store as the JSON of recorded answers (docs/recorded-answers.md)."""
 
 from __future__ import annotations
 

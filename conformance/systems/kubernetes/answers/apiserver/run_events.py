@@ -1,4 +1,4 @@
-"""The events of an API server in a Run (docs/apiserver.md). `number` connects the events that belong to one request."""
+"""The events of an API server in a Run (docs/run-format.md). `number` connects the events that belong to one request."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ class Place(NamedTuple):
 
 
 def incident(counterexample: Counterexample, places: Sequence[Place]) -> Json:
-    """Return a counterexample as it stands under `violations` in a result (docs/manifests.md)."""
+    """Return a counterexample as it stands under `violations` in a result (docs/command-line.md)."""
     violation = counterexample.violation
     start, steps = _after_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]

@@ -20,7 +20,7 @@ from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from kubeproof.impl.store.requests import LeaseGrantRequest, PutRequest
-from tests.conformance.systems.etcd.simulation.bug_tables import PAGE, between, shown, tables
+from tests.conformance.systems.etcd.simulation.seeds import shown
 
 QUICK = "open_range_not_seen", "progress_not_synchronised"
 
@@ -84,9 +84,10 @@ def test_members_that_differ_and_leases_that_stay() -> None:
         assert found == {"leases_end"} | ({"members_agree"} if number < len(stores) else set())
 
 
-def test_every_bug_is_in_the_manual() -> None:
-    """`python -m tests.conformance.systems.etcd.simulation.bug_tables` writes the tables."""
+def test_every_bug_has_a_seed() -> None:
     assert sorted(each.bug for each in FOUND) == sorted({**ETCD_BUGS, **STORE_BUGS})
-    page = PAGE.read_text()
-    assert [name for name, table in tables().items() if between(name, table) not in page] == []
+
+
+def test_the_manual_names_every_fault() -> None:
+    page = (Path(__file__).parents[5] / "docs" / "reference" / "simulations.md").read_text().partition("## etcd faults")[2]
     assert [name for name in FAULTS if f"`{name}`" not in page] == []

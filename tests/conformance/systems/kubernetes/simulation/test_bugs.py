@@ -9,7 +9,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.bugs import FOUND, Foun
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
-from tests.conformance.systems.kubernetes.simulation.bug_tables import PAGE, run, table
+from tests.conformance.systems.kubernetes.simulation.seeds import run
 
 QUICK = "renewals_not_observed", "stopped_instances_missing", "failed_creations_stay_counted"
 
@@ -22,11 +22,7 @@ def test_a_bug_is_found(row: Found) -> None:
 
 
 def test_every_bug_is_found() -> None:
-    """Those of etcd and its store may be in docs/simulating-etcd.md instead."""
+    """Those of etcd and its store may be found in simulated clusters of etcd instead."""
     found = [each.bug for each in FOUND]
     assert len({*found}) == len(found)
     assert {*found, *ETCD_BUGS, *STORE_BUGS} == {*NAMES}
-
-
-def test_the_page_has_the_table() -> None:
-    assert table() in PAGE.read_text()

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
@@ -14,7 +12,6 @@ from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_int
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 
-ROOT = Path(__file__).parents[5]
 OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", "partition", "pause", "outage"
 """Those that matter most to workloads."""
 
@@ -60,12 +57,6 @@ def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
 def test_wrong_parameters_are_named(given: dict[str, object], place: str) -> None:
     with pytest.raises(InvalidInput, match=f"^{place}: "):
         plan_of(**given)  # type: ignore[arg-type]
-
-
-def test_the_manual_lists_all_faults_and_workloads() -> None:
-    page = (ROOT / "docs" / "cluster.md").read_text()
-    listed = FAULTS | {name: each.sentence for name, each in WORKLOADS.items()}
-    assert [name for name, sentence in listed.items() if f"| `{name}` | {sentence} |" not in page] == []
 
 
 def test_a_run_of_a_version_without_workloads_is_read() -> None:

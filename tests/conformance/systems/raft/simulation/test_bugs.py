@@ -13,11 +13,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, Bug
-from kubeproof.conformance.systems.raft.simulation.tables import PAGES, with_tables
 from kubeproof.impl.cluster.bugs import ApplicationBugs
 from kubeproof.impl.raft.bugs import Bugs
 
-ROOT = Path(__file__).parents[5]
 each_fault = pytest.mark.parametrize("fault", BUGS.values(), ids=BUGS)
 
 
@@ -47,12 +45,6 @@ def test_every_switch_is_in_the_table() -> None:
 
 def test_every_switch_is_off_by_default() -> None:
     assert not any(getattr(switches, field.name) for switches in (Bugs(), ApplicationBugs()) for field in fields(switches))
-
-
-@pytest.mark.parametrize("page", PAGES)
-def test_the_tables_of_the_pages_are_current(page: str) -> None:
-    text = (ROOT / "docs" / page).read_text()
-    assert with_tables(text) == text, "run python -m kubeproof.conformance.systems.raft.simulation.tables"
 
 
 def test_schedules_are_deterministic() -> None:

@@ -1,0 +1,1 @@
+"""Programs for working on kubeproof. They are not part of the wheel."""

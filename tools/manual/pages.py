@@ -1,0 +1,62 @@
+"""Says which pages have generated parts, and brings their text up to date."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from functools import cache, partial
+from pathlib import Path
+
+from kubeproof.conformance.proofs import pages as specifications
+from kubeproof.conformance.systems.raft.simulation import tables as raft
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
+from kubeproof.impl.control_plane.faults import FAULTS
+from kubeproof.impl.control_plane.workloads import WORKLOADS
+from kubeproof.models import catalogue
+from tools.manual import bugs, commands, scenarios
+from tools.manual.markdown import code, table
+
+DOCS = Path(__file__).parents[2] / "docs"
+GENERATED = re.compile(r"(<!-- table: ([\w -]+) -->\n).*?(<!-- end -->)", re.DOTALL)
+EXPLORED = ("raft", "election", "store", "watch", "lease", "etcd", "backup", "scripted")
+
+
+_specifications = cache(specifications.pages)
+
+
+def _glossary(heads: tuple[str, str], sentences: Mapping[str, str]) -> Callable[[], str]:
+    return partial(table, heads, [(code(name), sentence) for name, sentence in sentences.items()])
+
+
+def _gap(gap: Gap) -> tuple[str, str, str]:
+    names = {kind.resource: kind.name for kind in KINDS}
+    kinds = ", ".join(names[each] for each in gap.resources)
+    part = code(f"/{gap.subresource}") if gap.subresource else code(gap.field) if gap.field else "all"
+    return kinds, part, f"with `--masters`: {gap.consequence}" if gap.only_simulated else gap.consequence
+
+
+TABLES: dict[str, dict[str, Callable[[], str]]] = {
+    "checking-traces.md": {"properties": lambda: table(("property", "what it says", "source"), raft.properties())},
+    "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
+    "reference/bugs.md": {"bugs": bugs.all_bugs},
+    "reference/commands.md": {"commands": commands.sections},
+    "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED},
+    "reference/scenarios.md": {"scenarios": scenarios.sections},
+    "reference/simulations.md": {
+        "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),
+        "workloads": _glossary(("`--workload`", "what happens"), {name: each.sentence for name, each in WORKLOADS.items()}),
+        "raft faults": _glossary(("`--faults`", "what happens"), raft.FAULTS),
+        "raft options": _glossary(("`--option`", "default"), raft.OPTIONS),
+    },
+}
+"""The function that generates each table, by the name of its page and its own name."""
+NAMES = (*TABLES, *(f"specifications/{name}.md" for name in ("README", *catalogue.NAMES)))
+"""The pages with generated parts, relative to docs/."""
+
+
+def current(name: str) -> str:
+    """Return the text of a page as it should be."""
+    if name not in TABLES:
+        return _specifications()[Path(name).name]
+    return GENERATED.sub(lambda match: match[1] + TABLES[name][match[2]]() + match[3], (DOCS / name).read_text())
