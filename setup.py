@@ -17,6 +17,7 @@ setup(
         "kubeproof.models": ["hints/*.json"],
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],
+        "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
         "kubeproof.conformance.nodes": ["*.schema.json"],
         "kubeproof.conformance.nodes.etcd_raft_go": ["*.go", "go.mod", "go.sum"],
         "kubeproof.conformance.record.kubernetes": ["everyday.ndjson"],

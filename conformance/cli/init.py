@@ -24,10 +24,13 @@ manifests = [
 {entries}]
 """
 EXAMPLE = Path(__file__).parents[2] / "traces" / "good-plain.ndjson"
+EXAMPLES = Path(__file__).with_name("examples")
+"""The inputs of the README."""
 
 
 @click.command()
-def init() -> int:
+@click.option("--examples", is_flag=True, help="Only write the folder `examples`: a chart, an operator, logs and a trace to try.")
+def init(examples: bool) -> int:
     """Prepare a repository of your own.
 
     It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests, and with
@@ -38,6 +41,8 @@ def init() -> int:
     Example:
       kubeproof init && kubeproof verify
     """
+    if examples:
+        return _write_examples(Path(EXAMPLES.name))
     from kubeproof.conformance.operators.scaffold import PLAN, first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.inputs.rendering import rendering_commands
@@ -67,6 +72,19 @@ def init() -> int:
         traces.mkdir()
         shutil.copyfile(EXAMPLE, traces / "example.ndjson")
         click.echo("traces/example.ndjson: a recording of three members; put yours beside it")
+    return 0
+
+
+def _write_examples(folder: Path) -> int:
+    try:
+        folder.mkdir()
+        for source in sorted(EXAMPLES.rglob("*.*")):
+            if "__pycache__" not in (name := source.relative_to(EXAMPLES)).parts:
+                (folder / name).parent.mkdir(exist_ok=True)
+                shutil.copyfile(source, folder / name)  # without the mode: an installation may be read-only
+    except OSError as error:
+        raise click.ClickException(f"cannot write {error.filename or folder}: {error.strerror}") from error
+    click.echo(f"{folder}: {', '.join(sorted(path.name for path in folder.iterdir()))}")
     return 0
 
 
