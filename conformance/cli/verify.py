@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 @click.command()
 @click.option("--quick", is_flag=True, help="20 simulated seeds instead of 200.")
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
+@click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep the Runs that show violations in DIR."
 )
@@ -42,7 +43,14 @@ if TYPE_CHECKING:
 @cluster_option
 @engine_options
 def verify(
-    quick: bool, shipped: bool, out: Path | None, verbose: bool, keep_steps: bool, cluster: Cluster | None, report: Report
+    quick: bool,
+    shipped: bool,
+    no_shipped: bool,
+    out: Path | None,
+    verbose: bool,
+    keep_steps: bool,
+    cluster: Cluster | None,
+    report: Report,
 ) -> int:
     """Check everything.
 
@@ -55,8 +63,10 @@ def verify(
       kubeproof verify --out evidence --junit results.xml
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.scenarios.project import FILE, TABLE, name_of, read_project, subjects
+    from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, name_of, read_project, subjects
 
+    if shipped and no_shipped:
+        raise click.UsageError("--shipped and --no-shipped exclude each other")
     folder = Path()
     if out is not None:
         try:
@@ -71,6 +81,8 @@ def verify(
 
     project = None if shipped else read_project(folder)
     if project is None:
+        if no_shipped:
+            raise click.ClickException(f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`")
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
         from kubeproof.conformance.scenarios.verify import groups

@@ -1,0 +1,103 @@
+"""The GitHub Action and the pre-commit hook check a user's repository, and fail when they should."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+ROOT = Path(__file__).parents[2]
+ACTION = yaml.safe_load((ROOT / "action.yml").read_text())
+STEPS = {step.get("id"): step for step in ACTION["runs"]["steps"]}
+[HOOK] = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
+RECIPES = re.findall(r"^```yaml\n(.*?)^```$", (ROOT / "docs" / "ci.md").read_text(), re.MULTILINE | re.DOTALL)
+
+
+def needs(program: str) -> Any:
+    return pytest.mark.skipif(shutil.which(program) is None, reason=f"no {program} is installed")
+
+
+def kubeproof(arguments: list[str], folder: Path, variables: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "kubeproof", *arguments]
+    return subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, check=False)
+
+
+def repository(folder: Path, trace: str) -> Path:
+    folder.mkdir(exist_ok=True)
+    (folder / "kubeproof.toml").write_text('check = ["trace.ndjson"]\n')
+    shutil.copy(ROOT / "traces" / trace, folder / "trace.ndjson")
+    return folder
+
+
+@pytest.mark.parametrize(("trace", "code"), [("good-plain.ndjson", 0), ("bad-vote-not-stored.ndjson", 1)])
+def test_the_hook_returns_the_verdict(trace: str, code: int, tmp_path: Path) -> None:
+    assert kubeproof(shlex.split(HOOK["entry"])[1:], repository(tmp_path, trace)).returncode == code
+
+
+def test_the_hook_fails_without_a_configuration(tmp_path: Path) -> None:
+    done = kubeproof(shlex.split(HOOK["entry"])[1:], tmp_path)
+    assert (done.returncode, done.stdout, "kubeproof init" in done.stderr) == (3, "", True)
+
+
+def test_contradicting_flags_are_rejected(tmp_path: Path) -> None:
+    done = kubeproof(["verify", "--shipped", "--no-shipped"], repository(tmp_path, "good-plain.ndjson"))
+    assert (done.returncode, "exclude each other" in done.stderr) == (3, True)
+
+
+def test_the_action_fails_and_leaves_evidence(tmp_path: Path) -> None:
+    runner, evidence = tmp_path / "the runner", tmp_path / "the evidence"
+    runner.mkdir()
+    (runner / "kubeproof").symlink_to(sys.prefix)
+    arguments = "--time-limit 300\n--require election_safety"
+    variables = os.environ | {"RUNNER_TEMP": str(runner), "EVIDENCE": str(evidence), "ARGUMENTS": arguments}
+    # GitHub starts `shell: bash` with these options.
+    shell = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", STEPS["verify"]["run"]]
+    folder = repository(tmp_path / "repository", "bad-vote-not-stored.ndjson")
+    done = subprocess.run(shell, cwd=folder, env=variables, capture_output=True, text=True, check=False)
+    assert (done.returncode, "durable_state" in done.stdout) == (1, True), done.stderr
+    assert {"kubeproof.html", "kubeproof.sarif", "kubeproof.xml"} <= {path.name for path in evidence.iterdir()}
+
+
+def test_the_shell_never_parses_an_input() -> None:
+    assert [step["run"] for step in ACTION["runs"]["steps"] if "${{" in step.get("run", "")] == []
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="GitLab's job runs in a Linux image")
+def test_gitlab_keeps_the_folder_that_kubeproof_uses(tmp_path: Path) -> None:
+    [job] = [yaml.safe_load(text)["kubeproof"] for text in RECIPES if text.startswith("kubeproof:")]
+    variables = {name: value.replace("$CI_PROJECT_DIR", str(tmp_path)) for name, value in job["variables"].items()}
+    assert str(tmp_path / job["cache"]["paths"][0]) in kubeproof(["doctor"], tmp_path, os.environ | variables).stdout
+
+
+@needs("actionlint")
+def test_actionlint_accepts_the_action_and_its_recipe(tmp_path: Path) -> None:
+    """actionlint reads only the metadata of an action, so its steps are also checked as those of a reusable workflow."""
+    workflows = tmp_path / ".github" / "workflows"
+    workflows.mkdir(parents=True)
+    (tmp_path / ".git").mkdir()
+    shutil.copy(ROOT / "action.yml", tmp_path)
+    [recipe] = [text for text in RECIPES if "OWNER/kubeproof@REF" in text and text.startswith("on:")]
+    (workflows / "recipe.yml").write_text(recipe.replace("OWNER/kubeproof@REF", "./"))
+    inputs = {name: {**each, "type": "string"} for name, each in ACTION["inputs"].items()}
+    job = {"runs-on": "ubuntu-latest", "steps": ACTION["runs"]["steps"]}
+    (workflows / "steps.yml").write_text(yaml.safe_dump({"on": {"workflow_call": {"inputs": inputs}}, "jobs": {"steps": job}}))
+    done = subprocess.run(["actionlint"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@needs("pre-commit")
+def test_pre_commit_accepts_the_hook_and_its_recipe(tmp_path: Path) -> None:
+    [recipe] = [text for text in RECIPES if text.startswith("repos:")]
+    (tmp_path / "config.yaml").write_text(recipe)
+    variables = os.environ | {"PRE_COMMIT_HOME": str(tmp_path)}
+    for arguments in (["validate-manifest", ROOT / ".pre-commit-hooks.yaml"], ["validate-config", tmp_path / "config.yaml"]):
+        done = subprocess.run(["pre-commit", *arguments], env=variables, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout
