@@ -1,7 +1,7 @@
-"""Explains why a history is not linearizable: few operations that exclude each other, whatever the others did.
+"""Explains why a history is not linearizable, by a few operations that conflict whatever the others did.
 
-An operation without its answer may have happened at any time, or never, which only allows more orders. So operations lose their
-answers as long as no order is legal. Each of those that keep theirs is needed.
+An operation without its response may have happened at any time, or never, which only allows more orders. So operations lose
+their responses as long as no order is legal. Each of those that keep theirs is needed.
 """
 
 from __future__ import annotations
@@ -15,29 +15,31 @@ from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
 STEPS = 10_000
-"""For each attempt. If that is not enough, the operation keeps its answer."""
+"""The steps of one attempt. If they do not suffice, the operation keeps its response."""
 MOST_FAILURES = 20
-"""Of such attempts."""
+"""After so many attempts without a result, no further one is made."""
 LARGEST_CORE = 20
-"""More operations explain nothing."""
+"""A larger conflict would explain nothing to a reader, so none is reported."""
 MOST_OPERATIONS = 500_000
-"""In all attempts together. Of those there must be some dozens to find anything."""
+"""The operations of all attempts together, which bounds the time of an explanation."""
 LEAST_ATTEMPTS = 40
+"""Fewer attempts would hardly find a conflict, so a history that is too long for them gets none."""
 
 
 class Explanation(NamedTuple):
-    """Before `stuck` returned, `prefix` was a legal order; no order allows its answer.
-
-    `core` are the operations that exclude it, with itself, and `conflict` is the last of them that had returned.
-    """
+    """Says why no order of a history is legal."""
 
     stuck: Operation
+    """The operation whose response no order allows."""
     core: list[Operation]
+    """The operations that conflict, including `stuck`. It is empty if finding them would take too long."""
     conflict: Operation | None
+    """The last other operation of the core that had returned."""
     prefix: list[Operation]
+    """A legal order of the operations before `stuck` returned."""
 
     def reason(self, model: Model) -> str:
-        """One sentence."""
+        """Return the explanation as one sentence."""
         text = f"{described(model, self.stuck)} has no place in any order"
         if self.conflict is not None:
             text += f": it conflicts with {described(model, self.conflict)}"
@@ -46,12 +48,12 @@ class Explanation(NamedTuple):
 
 
 def described(model: Model, operation: Operation) -> str:
-    """An operation for people."""
+    """Describe an operation for people."""
     return f"{model.describe(operation.request, operation.answer)} by process {operation.process}"
 
 
 def explain(model: Model, history: History, found: Found, limits: Limits) -> Explanation:
-    """Explain the result of a search that got stuck. Without a core if a limit was reached."""
+    """Explain the result of a search that got stuck. The explanation has no core if a limit was reached."""
     assert found.stuck is not None
     end, prefix = history[found.stuck].end, [history[index] for index in found.order]
     if model.look_ahead(history) is not None or _is_legal(model, _until(history, end), limits):
@@ -66,13 +68,13 @@ def explain(model: Model, history: History, found: Found, limits: Limits) -> Exp
 
 
 def _until(history: History, end: float) -> list[Operation]:
-    """The history as it was known at a time."""
+    """Return the history as it was known at a time."""
     called = [each for each in history if each.call <= end]
     return without_answers(called, [index for index, each in enumerate(called) if each.end > end])
 
 
 def _is_legal(model: Model, history: History, limits: Limits) -> bool:
-    """Whether an order is found in a few steps."""
+    """Return whether an order is found in a few steps."""
     try:
         return search(model, history, limits, STEPS).stuck is None
     except (OutOfSteps, LimitReached):
@@ -80,7 +82,7 @@ def _is_legal(model: Model, history: History, limits: Limits) -> bool:
 
 
 def _longest_prefix(model: Model, history: History, prefix: list[Operation], limits: Limits) -> tuple[float, list[Operation]]:
-    """The first return after which no order is legal, and a legal order of what was before it."""
+    """Return the first return after which no order is legal, and a legal order of what was before it."""
     ends = sorted(each.end for each in history if each.end != NEVER)
     legal, illegal = -1, len(ends) - 1
     while illegal - legal > 1:
@@ -98,7 +100,7 @@ def _longest_prefix(model: Model, history: History, prefix: list[Operation], lim
 
 
 def _core(model: Model, history: History, limits: Limits) -> list[Operation]:
-    """The operations that exclude each other; none if it would take too long to find them."""
+    """Return the operations that exclude each other; none if it would take too long to find them."""
     attempts = MOST_OPERATIONS // len(history)
     if attempts < LEAST_ATTEMPTS:
         return []
@@ -127,9 +129,9 @@ Item = TypeVar("Item")
 
 
 def fewest(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool], attempts: int) -> list[Item]:
-    """Of illegal items those that are illegal alone, and legal without any one of them; none if that takes too many attempts.
+    """Return a minimal illegal subset of illegal items, or none if that takes too many attempts.
 
-    From the end on, each is found by bisection: the last one that is needed besides those found before.
+    Its items are found from the end on, each by bisection: the last one that is needed besides those found before.
     """
     needed: list[Item] = []
     rest = [*items]

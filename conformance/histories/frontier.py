@@ -20,18 +20,22 @@ STEPS_BETWEEN_LIMITS = 1024
 Path = tuple[Any, int] | None
 """The operations of an order, the last one first: each with the path before it."""
 Front = dict[tuple[State, int], dict[int, Path]]
-"""Configurations. The key is the state with the bits of those pending writes that are placed. For each key there are the bits
-of what is better absent, unknown operations that are used and pending reads that are not placed, each with its path."""
+"""The configurations that are still possible. The key is the model's state, with the bits of the pending writes that are
+placed. Its value maps a set of bits to a path. These bits stand for unknown operations that are used up, and for pending reads
+that are not placed. Fewer bits leave more options, so no set under one key contains another.
+"""
 
 
 Take = Callable[[State, int, int, Path], None]
 
 
 class Found(NamedTuple):
-    """The result of a complete search: a legal order of the history, or of the part before the return of `stuck`."""
+    """The result of a complete search."""
 
     order: list[int]
+    """A legal order of the history, as indices. If the search is stuck, it is an order of the part before that return."""
     stuck: int | None = None
+    """The operation at whose return no configuration was left, or None if the history is linearizable."""
 
 
 class OutOfSteps(Exception):
@@ -50,6 +54,7 @@ class _Search:
         self._position = 0
         self._steps = 0
         self._free: list[int] = []
+        """The bits of operations that have returned. Reusing them keeps the masks as small as the concurrency."""
         self._bits = 0
         self._reads: dict[int, int] = {}
         """Pending reads, with their bits."""
@@ -59,7 +64,7 @@ class _Search:
         """Operations that never return, equal ones together: bit and index."""
         self._unknown_bits = 0
         self._accepted: dict[State, int] = {}
-        """The bits of the pending reads that a state accepts."""
+        """The bits of the pending reads that a state accepts. It is cleared whenever the pending reads change."""
         self._front: Front = {(model.initial, 0): {0: None}}
 
     def run(self) -> Found:
@@ -117,6 +122,7 @@ class _Search:
             for lacking, path in paths.items():
                 take(state, placed, lacking, path)
         while waiting:
+            # Configurations with few unknown operations come first, since they may make the others superfluous.
             used = min(waiting)
             while waiting[used]:
                 state, placed, lacking, path = waiting[used].pop()
@@ -143,7 +149,7 @@ class _Search:
                     break  # the others would do the same
 
     def _take(self, state: State, placed: int, lacking: int, path: Path, take: Take) -> None:
-        """Take a configuration, unless later answers exclude its state."""
+        """Take a configuration, unless later responses exclude its state."""
         if self._prune is not None:
             waiting = [index for index, bit in self._reads.items() if lacking & bit]
             state = self._prune(state, self._position, waiting)
@@ -193,7 +199,7 @@ def _keep(front: Front, state: State, placed: int, lacking: int, path: Path) -> 
 
 
 def _order(front: Front) -> list[int]:
-    """The order that led to one of the configurations."""
+    """Return the order that led to one of the configurations."""
     path = next(iter(next(iter(front.values())).values()))
     order = []
     while path is not None:

@@ -1,4 +1,4 @@
-"""Client histories: the operations that clients have called, with the answers that they got."""
+"""A client history has the operations that clients have called, with the responses that they got."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ NEVER = float("inf")
 
 
 class Unknown:
-    """The answer of an operation that has none."""
+    """Stands for the response of an operation that has none."""
 
     def __repr__(self) -> str:
         return "?"
@@ -21,17 +21,17 @@ UNKNOWN = Unknown()
 
 
 class Operation(NamedTuple):
-    """An operation of a client. `call` and `end` are times, or positions in a file; `line` is that of the call, for people.
-
-    The answer is UNKNOWN exactly if `end` is NEVER.
-    """
+    """An operation of a client."""
 
     process: Hashable
     request: Any
     answer: Any
+    """The response. It is UNKNOWN exactly if `end` is NEVER."""
     call: float
+    """A time, or a position in a file. Only the order of calls and ends matters."""
     end: float = NEVER
     line: int | None = None
+    """The line of the call, for messages."""
 
 
 History = Sequence[Operation]
@@ -45,14 +45,15 @@ class Event(NamedTuple):
 
 
 def events_of(history: History) -> list[Event]:
-    """All calls and returns in order. At the same time calls come first: such operations overlap."""
+    """Return all calls and returns in order."""
     found = [(each.call, False, index) for index, each in enumerate(history)]
     found += [(each.end, True, index) for index, each in enumerate(history) if each.end != NEVER]
+    # At equal times calls come first, so that such operations overlap. That allows more orders, and so raises no false alarm.
     return [Event(index, is_return) for _, is_return, index in sorted(found)]
 
 
 def partitioned(history: History, key: Callable[[Any], Hashable]) -> list[list[Operation]]:
-    """The parts of a history that can be judged on their own: one for each key of the requests."""
+    """Return a part for each key of the requests. Linearizability is local (Herlihy and Wing), so each is checked alone."""
     parts: defaultdict[Hashable, list[Operation]] = defaultdict(list)
     for each in history:
         parts[key(each.request)].append(each)
@@ -60,6 +61,6 @@ def partitioned(history: History, key: Callable[[Any], Hashable]) -> list[list[O
 
 
 def without_answers(history: History, indices: Iterable[int]) -> list[Operation]:
-    """The history in which these operations have no outcome: each may have happened or not."""
+    """Return the history in which these operations have no outcome: each may have happened or not."""
     weakened = set(indices)
     return [each._replace(answer=UNKNOWN, end=NEVER) if index in weakened else each for index, each in enumerate(history)]

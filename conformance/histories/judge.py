@@ -1,7 +1,7 @@
-"""Whether a history is linearizable: each operation takes effect at once, at some time between its call and its end.
+"""Checks whether a history is linearizable: each operation takes effect atomically, between its call and its end.
 
-The independent parts of a history are searched in turns, first with few steps each, so that one with many possibilities hides
-no other.
+The independent parts of a history are searched in turns, first with few steps each, so that a hard part cannot hide a violation
+in an easy one.
 """
 
 from __future__ import annotations
@@ -19,20 +19,23 @@ from kubeproof.conformance.run.verdict import Verdict
 FIRST_STEPS = 10_000
 MORE_STEPS = 8
 MOST_STEPS = FIRST_STEPS * MORE_STEPS**4
-"""The steps for one part, some million. A search that needs more hardly ever ends."""
+"""The limit for one part. A search that needs more steps hardly ever finishes."""
 
 
 class Linearizability(NamedTuple):
-    """`holds` with a confirmed order of each part, `violated` with an explanation, or `unknown` with the limit."""
+    """The verdict on a history, with its evidence."""
 
     verdict: Verdict
     orders: list[list[Operation]]
+    """A confirmed linearization of each part that was decided. It is empty for a violation."""
     explanation: Explanation | None = None
+    """It is set exactly if the verdict is `violated`."""
     limit: str = ""
+    """It names the limit exactly if the verdict is `unknown`."""
 
 
 def judge(model: Model, history: History, limits: Limits) -> Linearizability:
-    """Judge a history."""
+    """Check a history against a model."""
     parts = partitioned(history, model.partition)
     orders: list[list[Operation]] = []
     steps, limit = FIRST_STEPS, ""
@@ -57,6 +60,7 @@ def judge(model: Model, history: History, limits: Limits) -> Linearizability:
 
 
 def _confirmed(model: Model, part: History, found: Found) -> list[Operation]:
+    # The replay shares none of the search's reductions, so a bug in them cannot produce a false `holds`.
     if not is_witness(model, part, found.order):
         raise AssertionError("the search has found an order that its replay rejects")
     return [part[index] for index in found.order]

@@ -1,4 +1,4 @@
-"""Proofs as results: a property holds if every obligation that its proof depends on is proven."""
+"""The entry point of `kubeproof prove`. A property holds if every obligation that its proof depends on is proven."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Stat
 
 
 def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits) -> Iterator[Result]:
-    """A result for each promised property and each control of the specifications, or only for the property `wanted`."""
+    """Yield a result for each published property and each control of the specifications, or only for the property `wanted`."""
     specs: dict[str, Specification] = {}
     for name in names:
         try:
@@ -43,7 +43,7 @@ def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits) ->
 
 
 def promised(spec: Specification, wanted: str | None) -> list[Property]:
-    """The properties that the specification promises, or the one that is wanted."""
+    """Return the property `wanted`, or else those with a source. The others are auxiliary invariants."""
     return [each for each in spec.properties.values() if (each.source if wanted is None else each.name == wanted)]
 
 
@@ -60,7 +60,7 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
 
 
 def _tasks(spec: Specification, targets: Sequence[Property]) -> list[Task]:
-    """Every obligation that one of the properties depends on, once."""
+    """Return each obligation that one of the properties depends on, once."""
     names = {name: None for target in targets for name in names_below(spec, target)}
     return [Task(spec.name, name) for name in names]
 
@@ -84,7 +84,7 @@ def _results(
 
 
 def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | None], missing: str) -> Result:
-    """The result for a property. A refuted obligation decides; without an outcome, it is unknown for the reason `missing`."""
+    """Return the result for a property. One refuted obligation decides it; a missing outcome makes it unknown, for `missing`."""
     proved = [each for each in outcomes if each is not None and each.status is Status.PROVED]
     refuted = next((each for each in outcomes if each is not None and each.status is Status.REFUTED), None)
     open_ = next((each for each in outcomes if each is not None and each.status is Status.UNKNOWN), None)
@@ -111,6 +111,7 @@ def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | N
         message = f"not proven: {worst.task.obligation}" + ("" if worst.picture else f" ({by} says {verdict})")
         details["picture"] = list(worst.picture)
         return Result(subject, "proof", verdict, worst.task.obligation.partition(": ")[2], message, seconds, details)
+    # A proof without obligations would be vacuous, so it is unknown like an unfinished one.
     if len(proved) < len(outcomes) or not outcomes:
         return Result(subject, "proof", Verdict.UNKNOWN, None, missing or "the proof has no obligation", seconds, details)
     return Result(subject, "proof", Verdict.HOLDS, None, "", seconds, details)
@@ -130,5 +131,5 @@ def _figures(spec: str | None, obligations: int, proved: int) -> dict[str, objec
 
 
 def load_hints(names: Iterable[str]) -> dict[str, Hints]:
-    """The shipped hints of these specifications."""
+    """Return the shipped hints of these specifications."""
     return {name: hints.load(name) for name in names}

@@ -1,4 +1,4 @@
-"""The tasks of a proof and of its controls, done by workers."""
+"""Runs the obligations of a proof and its controls on workers."""
 
 from __future__ import annotations
 
@@ -44,32 +44,36 @@ EVERY_ACTION = "every_action_can_happen"
 
 
 class Checked(NamedTuple):
-    """The outcome of a control. `wrong` is None if it has passed; `unknown` means that a limit was reached."""
+    """The outcome of a control."""
 
     control: Control
     wrong: str | None
+    """Why the control has not passed, or None if it has."""
     unknown: bool
+    """Whether the reason is a limit."""
     seconds: float
 
 
 @dataclass(frozen=True, slots=True)
 class How:
-    """The options of a proof: who does the tasks, the hints (or to record new ones), and a second solver.
-
-    A proof that `resumes` takes over what the same one had finished when it was interrupted. The specifications must be those
-    that ship.
-    """
+    """The options of a proof."""
 
     executor: Executor = field(default_factory=InProcess)
     hints: Mapping[str, Hints] = field(default_factory=dict)
+    """The hypotheses that earlier proofs have used, by specification. They affect only the speed."""
     update_hints: bool = False
+    """Whether to record new hints."""
     opinion: Opinion | None = None
+    """A second solver, which checks each obligation again."""
     progress: Progress = no_progress
     resumes: bool = False
+    """Whether to reuse what the same proof had finished when it was interrupted. The specifications must be those that ship,
+    since only their files are in the key of the cache.
+    """
 
 
 def specification(name: str) -> Specification:
-    """The shipped specification of this name. Raises InvalidInput."""
+    """Return the shipped specification of this name. Raises InvalidInput."""
     try:
         return catalogue.load(name)
     except KeyError:
@@ -80,7 +84,7 @@ def specification(name: str) -> Specification:
 def over(
     specs: Mapping[str, Specification], tasks: Sequence[Task | Control], how: How, limits: Limits
 ) -> tuple[list[Outcome | Checked], str]:
-    """The outcomes of the tasks, and the reason why others have none: a limit, or a worker that was killed."""
+    """Return the outcomes of the tasks, and the reason why others have none: a limit, or a worker that was killed."""
     specs = Loaded(specs)
     prover = Prover(specs, how.hints, how.update_hints, how.opinion)
 
@@ -103,7 +107,7 @@ def over(
 def finished(
     work: Callable[[T], R], tasks: Sequence[T], task_of: Callable[[R], T], type_: Any, how: How, limits: Limits
 ) -> Iterator[R]:
-    """The results of the tasks, as soon as they are ready. The first ones may be those of a run that was interrupted."""
+    """Yield the results of the tasks, as soon as they are ready. The first ones may be those of a run that was interrupted."""
     if not how.resumes:
         yield from how.executor.over(work, tasks, limits.check)
         return
@@ -129,7 +133,7 @@ def _load(names: Iterable[str]) -> Loaded:
 
 
 def controls(spec: Specification) -> Iterator[Control]:
-    """The control that every action can happen, then the witnesses."""
+    """Yield the control that every action can happen, then the witnesses."""
     yield Control(spec.name, EVERY_ACTION)
     yield from (Control(spec.name, name) for name in spec.witnesses)
 

@@ -1,7 +1,8 @@
-"""Judges whether a local step is a sequence of actions of a specification, or a stutter, for any system and specification.
+"""Checks whether a local step is a sequence of actions of a specification, or a stutter, for any system and specification.
 
-A local step changes one component, and an action reads only that component's tuples and the messages sent. So a step is judged
-by the knowledge of its component: everything else is unknown, and a guard must hold for all of its values (three-valued logic).
+A local step changes one component, and an action reads only that component's tuples and the messages sent. So a step is checked
+with the knowledge of its component: everything else is unknown, and a guard must hold for all of its values (three-valued
+logic). locality.py checks that a specification meets this condition.
 """
 
 from __future__ import annotations
@@ -38,27 +39,29 @@ class Call(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Known:
-    """The tuples that a component's local state determines: those that are true, and the values of functions.
+    """The part of the specification's state that a component's local state determines. All other tuples are unknown.
 
-    `closed` has beginnings of tuples: among the tuples with such a beginning, only those in `true` are true. All other tuples
-    are unknown.
+    Instances are compared by identity, which makes them cheap keys of caches. They must not change once a Judge has them.
     """
 
     true: dict[Relation, Tuples] = field(default_factory=dict)
+    """The tuples that are known to be true."""
     closed: dict[Relation, Tuples] = field(default_factory=dict)
+    """Prefixes of tuples. A tuple with such a prefix is false unless it is in `true`."""
     values: dict[Function, dict[Tuple, Any]] = field(default_factory=dict)
+    """The known values of functions, by their arguments."""
 
     def set(self, relation: Relation, arguments: Tuple, holds: bool) -> None:
         """Record that the relation holds for these arguments, or that it does not."""
         (self.true if holds else self.closed).setdefault(relation, set()).add(arguments)
 
     def within(self, symbols: AbstractSet[Symbol]) -> Known:
-        """The knowledge about these symbols only."""
+        """Return the knowledge about these symbols only."""
         true, closed = ({each: those for each, those in which.items() if each in symbols} for which in (self.true, self.closed))
         return Known(true, closed, {each: values for each, values in self.values.items() if each in symbols})
 
     def keeps(self, after: Known, besides: AbstractSet[Symbol]) -> bool:
-        """Whether everything known in `after` is known here, too, except for the symbols `besides`."""
+        """Return whether everything known in `after` is known here, too, except for the symbols `besides`."""
         relations = {*after.true, *after.closed} - besides
         functions = after.values.keys() - besides
         return all(self._keeps(after, each) for each in relations) and all(
@@ -72,18 +75,18 @@ class Known:
         return not any(after.is_false(relation, at) for at in true - true_after)
 
     def content(self) -> Hashable:
-        """The content as one value, which is equal for equal knowledge."""
+        """Return the content as one value, which is equal for equal knowledge."""
         sets = [frozenset([(each, frozenset(tuples)) for each, tuples in which.items()]) for which in (self.true, self.closed)]
         values = frozenset([(each, *at, value) for each, values in self.values.items() for at, value in values.items()])
         return (*sets, values)
 
     def is_false(self, relation: Relation, arguments: Tuple) -> bool:
-        """Whether the relation is known not to hold for these arguments."""
+        """Return whether the relation is known not to hold for these arguments."""
         closed = any(arguments[:end] in self.closed.get(relation, NONE) for end in range(len(arguments) + 1))
         return closed and arguments not in self.true.get(relation, NONE)
 
     def tells_the_same(self, other: Known, relation: Relation) -> bool:
-        """Whether both have the same knowledge of a relation."""
+        """Return whether both have the same knowledge of a relation."""
         same_true = self.true.get(relation) == other.true.get(relation)
         return same_true and self.closed.get(relation) == other.closed.get(relation)
 
@@ -108,29 +111,29 @@ class World:
 
 @dataclass(frozen=True, slots=True)
 class Abstract:
-    """A local step in the terms of the specification. Steps with the same `key` have the same verdict.
-
-    `given` has the facts that the state before and the received message imply, `claims` those that the state after and the sent
-    messages imply; `calls` are the actions that should explain the step. `elements` are the messages received and sent,
-    `values` their contents.
-    """
+    """A local step in the terms of the specification. Steps with the same `key` have the same verdict."""
 
     before: Known
     given: Facts
+    """The facts that the state before and the received message imply. They hold, since an earlier step has claimed them."""
     calls: tuple[Call, ...]
+    """The actions that should explain the step, in order. A stutter has none."""
     after: Known
     claims: Facts
+    """The facts that the state after and the sent messages imply. They must be true after the actions."""
     elements: Mapping[Sort, Sequence[Any]] = field(default_factory=dict)
+    """The messages received and sent, as elements of their sorts."""
     values: Values = field(default_factory=dict)
+    """The contents of these messages."""
 
     @property
     def key(self) -> tuple[Hashable, ...]:
-        """Everything that the verdict depends on."""
+        """Return everything that the verdict depends on."""
         return self.before, self.given, self.calls, self.after, self.claims, self.messages
 
     @property
     def messages(self) -> tuple[Any, ...]:
-        """The messages received and sent, and their contents."""
+        """Return the messages received and sent, and their contents."""
         if not self.elements:
             return ()
         elements = chain.from_iterable(self.elements.values())
@@ -147,12 +150,12 @@ class NotAllowed(Exception):
 
     @property
     def reason(self) -> str:
-        """The guard, as "action.guard", or the relation or function that the step changes in another way."""
+        """Return the guard, as "action.guard", or the relation or function that the step changes in another way."""
         return f"{self.action}.{self.guard}" if self.guard is not None else "" if self.symbol is None else self.symbol.name
 
 
 class Judge:
-    """Judges steps in one world. Changes of the symbols in `ignoring` are not checked, as a control for tests."""
+    """Checks the steps of one world. Changes of the symbols in `ignoring` are not checked, as a control for tests."""
 
     def __init__(self, specification: Specification, world: World, ignoring: AbstractSet[Symbol] = frozenset()) -> None:
         self._world = world
@@ -177,14 +180,15 @@ class Judge:
         self._well_told: dict[tuple[Hashable, ...], bool] = {}
 
     def judge(self, step: Abstract) -> tuple[str, ...]:
-        """The names of the actions that explain the step; none for a stutter. Raises NotAllowed."""
+        """Return the names of the actions that explain the step; none for a stutter. Raises NotAllowed."""
         names = tuple([call.action for call in step.calls])
+        # The cached check can only accept. Every other step is checked in full, which also finds the reason for a rejection.
         if self._is_seen_to_be_allowed(step, names):
             return names
         return self._judge(step)
 
     def _is_seen_to_be_allowed(self, step: Abstract, names: tuple[str, ...]) -> bool:
-        """Whether the step is allowed within the scope of its actions, and changes nothing outside of it.
+        """Return whether the step is allowed within the scope of its actions, and changes nothing outside of it.
 
         Many steps are equal within the scope, so the verdict is cached.
         """
@@ -211,7 +215,7 @@ class Judge:
         return self._kept[at]
 
     def _narrow(self, step: Abstract, scope: Scope) -> Abstract:
-        """The part of a step that is in scope."""
+        """Return the part of a step that is in scope."""
         return Abstract(
             self._known_within(step.before, scope),
             self._facts_within(step.given, scope),
@@ -242,7 +246,7 @@ class Judge:
         return True
 
     def _is_well_told(self, step: Abstract) -> bool:
-        """Whether the messages received and sent satisfy the axioms."""
+        """Return whether the messages received and sent satisfy the axioms."""
         if not self._axioms_of_steps:
             return True
         at = self._known_within(step.before, self._told), self._facts_within(step.given, self._told), step.messages
@@ -251,11 +255,11 @@ class Judge:
         return self._well_told[at]
 
     def unmet(self) -> str | None:
-        """The name of an axiom that is not known to hold in the world. The specification then promises nothing."""
+        """Return the name of an axiom that is not known to hold in the world. The specification then guarantees nothing."""
         return _untrue(self._axioms, self._initial(Known()))
 
     def contradicted(self, first: Known) -> str | None:
-        """The name of a condition on initial states that is false in the given one."""
+        """Return the name of a condition on initial states that is false in the given one."""
         state = self._initial(first)
         return next((name for name, formula in self._initially.items() if evaluate(formula, state) is False), None)
 
@@ -283,6 +287,7 @@ class Judge:
         given = dict(call.arguments)
         arguments = {each: given[each.name] for each in action.parameters if each.name in given}  # history is omitted
         for guard, holds in enabled(action, state, arguments).items():
+            # A guard that is unknown might be false, so it rejects the step, too.
             if holds is not True:
                 how = "does not hold" if holds is False else "is not known to hold"
                 raise NotAllowed(call.action, guard, None, f"{call.action} is not possible: its guard {guard} {how}")
@@ -311,6 +316,7 @@ class Judge:
 
     def _require(self, symbol: Symbol, wrong: Tuples, expected: str, done: Sequence[str]) -> None:
         if wrong and symbol not in self._ignoring:
+            # The order of a set depends on the hash seed, and the message must be the same in every run.
             arguments = ", ".join(map(str, min(wrong, key=str)))
             what = f"{symbol.name}({arguments}) is {expected} afterwards"
             raise NotAllowed(done[-1] if done else None, None, symbol, f"{what}, but {_explained(done)}")
@@ -329,7 +335,7 @@ class Judge:
         return Structure(universes, {**before.true, **told}, {**before.possible, **possible}, {**before.values, **contents})
 
     def _before(self, known: Known) -> Structure:
-        """The part of the structure that does not depend on the received message. Many steps share it."""
+        """Return the part of the structure that does not depend on the received message. Many steps share it."""
         if known not in self._befores:
             nothing = self._nothing
             true = {**nothing.true, **known.true, **self._rigid}
@@ -355,7 +361,7 @@ class Judge:
         return Open(elements, known.true.get(relation, NONE), known.closed.get(relation, NONE))
 
     def _is_fixed(self, *symbols: Symbol) -> bool:
-        """Whether the elements of the symbols' sorts are the same in all steps."""
+        """Return whether the elements of the symbols' sorts are the same in all steps."""
         return all(sort in self._world.universes for symbol in symbols for sort in symbol.sorts)
 
 
@@ -364,7 +370,7 @@ def _outside(found: Iterable[Tuple], known: Container[Tuple]) -> Tuples:
 
 
 def _beginning_with(beginning: Tuple, tuples: AbstractSet[Tuple]) -> Iterable[Tuple]:
-    """The tuples with this beginning."""
+    """Return the tuples with this beginning."""
     if isinstance(tuples, Lazily):
         return tuples.matching(dict(enumerate(beginning)))
     return (at for at in tuples if at[: len(beginning)] == beginning)
@@ -375,7 +381,7 @@ def _untrue(axioms: Mapping[str, Formula], state: Structure) -> str | None:
 
 
 def without_ghosts(action: Action) -> Action:
-    """The action as implementations must satisfy it, without history variables."""
+    """Return the action as implementations must satisfy it, without history variables."""
     erased = Action(action.name, action.parameters, action.says)
     erased.guards = {name: guard for name, guard in action.guards.items() if name not in ghost_guards(action)}
     erased.updates = {symbol: update for symbol, update in action.updates.items() if not symbol.ghost}
@@ -383,12 +389,12 @@ def without_ghosts(action: Action) -> Action:
 
 
 def ghost_guards(action: Action) -> set[str]:
-    """The guards that read history variables. An invariant must ensure that a suitable history exists."""
+    """Return the guards that read history variables. An invariant must ensure that a suitable history exists."""
     return {name for name, guard in action.guards.items() if has_ghosts(guard)}
 
 
 def has_ghosts(formula: Formula) -> bool:
-    """Whether a formula contains history variables."""
+    """Return whether a formula contains history variables."""
     return any(each.ghost and not each.rigid for each in symbols_of(formula))
 
 

@@ -34,17 +34,19 @@ from kubeproof.models.logic.unbounded import Status, prove
 
 @dataclass(frozen=True, slots=True)
 class Locality:
-    """Tuples of `own` symbols begin with the component that they belong to. Tuples of `sent` symbols stay true once they are.
+    """Divides the symbols of a specification into those of components and those of messages.
 
     An action belongs to the component in its first parameter. History variables (ghosts) belong to no component: any action may
     change them. Guards that read them are handled separately (judge.ghost_guards).
     """
 
     own: AbstractSet[Symbol]
+    """The tuples of these symbols start with the component that they belong to."""
     sent: AbstractSet[Symbol]
+    """The tuples of these symbols stay true once they are."""
 
     def breaches(self, specification: Specification) -> Iterator[str]:
-        """The reads and changes that break these rules; none if the specification is local."""
+        """Yield the reads and changes that break these rules; none if the specification is local."""
         for action in specification.actions.values():
             for name, guard in action.guards.items():
                 yield from (f"{action.name}.{name} {what}" for what in self._reads(guard, action.parameters[0]))
@@ -53,18 +55,20 @@ class Locality:
                     yield from (f"{action.name} {what}" for what in self._changes(action, symbol, update))
 
     def _reads(self, expression: Expression, owner: Variable, positive: bool = True) -> Iterator[str]:
-        """The reads that break the rules: of other components' tuples, or whether something was not sent."""
+        """Yield the reads that break the rules: of other components' tuples, or whether something was not sent."""
         if isinstance(expression, Apply | Holds):
             symbol = expression.symbol
             if symbol in self.own:
                 if expression.arguments[0] is not owner:
                     yield f"reads {symbol.name} of another"
             elif symbol in self.sent:
+                # Another component may send the message at any time, so its absence is no stable knowledge.
                 if not positive:
                     yield f"asks whether {symbol.name} is not so"
             elif not symbol.rigid and not symbol.ghost:
                 yield f"reads {symbol.name}, which is nobody's"
         if isinstance(expression, Choice):
+            # A condition counts both when it is true and when it is false. The loop below covers the other polarity.
             yield from self._reads(expression.condition, owner, False)
         for part in children(expression):
             yield from self._reads(part, owner, positive != isinstance(expression, Not))
@@ -90,5 +94,5 @@ def _same(before: Any, after: Any) -> Formula:
 
 
 def _proved(goal: Formula) -> bool:
-    """Whether a formula holds in all structures."""
+    """Return whether a formula holds in all structures."""
     return prove(Obligation("", "", tuple(free_variables(goal)), {}, goal), Translator()).status is Status.PROVED

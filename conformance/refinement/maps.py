@@ -1,4 +1,4 @@
-"""Refinement maps, which translate a system's local states, messages and local steps into the terms of a specification."""
+"""A refinement mapping translates a system's local states, messages and local steps into the terms of a specification."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ class First(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """The local steps of one exploration in the terms of a specification.
-
-    `steps` are those that the specification covers, `prepared` those that lead to the state where the search begins; `abstract`
-    translates a step.
-    """
+    """The local steps of one exploration in the terms of a specification."""
 
     world: World
     first: Sequence[First]
+    """The initial state of each component."""
     steps: Sequence[Transition]
+    """The explored steps that the specification covers."""
     abstract: Callable[[Transition], Abstract]
+    """Translates a step."""
     prepared: Sequence[Transition] = ()
+    """The steps that lead to the state from which the search starts."""
     lasting: Callable[[Abstract], Abstract] = lambda step: step
     """Renames step-local elements to names that are stable across steps."""
     placed: Callable[[Abstract, Structure], Abstract] = lambda step, _: step
@@ -39,12 +39,10 @@ class Reading:
 
 
 class RefinementMap(NamedTuple):
-    """A specification, and how a model's steps are translated to it.
-
-    `leaves_out` lists the parts of a model that the specification does not cover. If there are none, `read` translates its
-    steps.
-    """
+    """A specification, and the translation of a model's steps to it."""
 
     specification: Specification
     leaves_out: Callable[[Model], list[str]]
+    """Lists the features of a model that the specification does not cover. A model with any is not checked at all."""
     read: Callable[[Model, Iterable[Transition]], Reading]
+    """Translates the steps of a model for which `leaves_out` is empty."""

@@ -1,4 +1,4 @@
-"""Time and memory limits that engines check in their inner loops. When a limit is reached, the verdict is `unknown`."""
+"""Engines check these limits of time and memory in their inner loops. When one is reached, the verdict is `unknown`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 
 
 def available_processors(root: Path = Path("/")) -> int:
-    """The number of processors that this process may use: those of its affinity mask, or fewer if its container has a CPU quota.
+    """Return the number of processors that this process may use, by its affinity mask and its container's CPU quota.
 
     A part of a processor counts as one. `root` is where /proc and /sys are.
     """
@@ -21,7 +21,7 @@ def available_processors(root: Path = Path("/")) -> int:
 
 
 def _cpu_quotas(root: Path) -> Iterator[float]:
-    """The quotas of this process's control groups and their ancestors, in processors (the kernel's cgroup-v2, sched-bwc)."""
+    """Yield the quotas of this process's control groups and their ancestors, in processors (kernel: cgroup-v2, sched-bwc)."""
     try:
         lines = (root / "proc/self/cgroup").read_text().splitlines()
     except OSError:  # not on Linux
@@ -54,7 +54,10 @@ class LimitReached(Exception):
 
 
 class Limits:
-    """`time_limit_s` counts from construction; `memory_limit_mb` is the resident size of this process."""
+    """The time and memory that some work may use.
+
+    `time_limit_s` counts from construction, and `memory_limit_mb` is the resident size of this process. None means no limit.
+    """
 
     def __init__(self, time_limit_s: float | None = None, memory_limit_mb: float | None = None) -> None:
         self._time_limit_s = time_limit_s
@@ -62,7 +65,7 @@ class Limits:
         self._memory_limit_mb = memory_limit_mb
 
     def __getstate__(self) -> tuple[float | None, float | None, float | None]:
-        """For another process, perhaps on a machine with another clock: the limits, and the seconds that are left."""
+        """Send the remaining seconds instead of the deadline, since another machine has another monotonic clock."""
         left = None if self._deadline is None else self._deadline - time.monotonic()
         return self._time_limit_s, left, self._memory_limit_mb
 
@@ -72,11 +75,11 @@ class Limits:
 
     @property
     def has_time_limit(self) -> bool:
-        """Whether work that goes on until a limit is reached would end."""
+        """Return whether work that continues until a limit is reached would ever stop."""
         return self._deadline is not None
 
     def check(self) -> None:
-        """Raise LimitReached if a limit is exceeded. Costs some microseconds: call it every few hundred events."""
+        """Raise LimitReached if a limit is exceeded. It costs some microseconds, so call it every few hundred events."""
         if self._deadline is not None and time.monotonic() > self._deadline:
             raise LimitReached(f"time limit of {self._time_limit_s:g} s reached")
         if self._memory_limit_mb is not None and resident_mb() > self._memory_limit_mb:
@@ -84,10 +87,11 @@ class Limits:
 
 
 def resident_mb() -> float:
-    """The resident size of this process in MiB."""
+    """Return the resident size of this process in MiB."""
     try:
         with open("/proc/self/statm", "rb") as statm:
             return int(statm.read().split()[1]) * resource.getpagesize() / 2**20
     except OSError:  # not on Linux: the peak is the best approximation
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+        # getrusage(2) reports bytes on macOS, and kilobytes elsewhere.
         return peak / 2**20 if sys.platform == "darwin" else peak / 2**10

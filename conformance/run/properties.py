@@ -1,7 +1,8 @@
-"""Which properties a result has checked, and what follows for its verdict.
+"""Records which properties a result has checked, and derives what follows for its verdict.
 
 The details of a result have `properties`, the verdict of each property that the engine has worked on, and `not_judged`, what is
-lacking for each of the others. `holds` needs at least one checked property, and all that the user requires.
+lacking for each of the others. `holds` needs at least one checked property, and all that the user requires. These rules stand
+here, and not in each engine, so that no engine can pass vacuously.
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ _DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 
 def checked(result: Result) -> dict[str, str]:
-    """The properties that hold or are violated, with their verdicts."""
+    """Return the properties that hold or are violated, with their verdicts."""
     return {name: verdict for name, verdict in _detail(result, "properties").items() if verdict in _DECIDED}
 
 
 def unchecked(result: Result) -> dict[str, str]:
-    """The other properties, each with what is lacking. A property whose check has reached a limit is among them."""
+    """Return the other properties, each with what is lacking. A property whose check has reached a limit is among them."""
     unfinished = dict.fromkeys(_detail(result, "properties"), "its check did not finish")
     done = checked(result)
     return {name: why for name, why in (unfinished | _detail(result, "not_judged")).items() if name not in done}
@@ -35,7 +36,7 @@ def _detail(result: Result, name: str) -> dict[str, str]:
 
 
 def counted(result: Result) -> str:
-    """Both numbers in words. It is empty for a result that is not about properties, such as the placement of a pod."""
+    """Return the numbers of checked and unchecked properties in words, or "" if the result is not about properties."""
     if "properties" not in result.details:
         return ""
     done = len(checked(result))
@@ -43,20 +44,20 @@ def counted(result: Result) -> str:
 
 
 def judged_as(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> dict[str, object]:
-    """The details that say which properties an engine has checked, and what is lacking for the others."""
+    """Return the details that say which properties an engine has checked, and what is lacking for the others."""
     properties = dict.fromkeys(held, Verdict.HOLDS.value) | dict.fromkeys(violated, Verdict.VIOLATED.value)
     return {"properties": properties, "not_judged": {name: why for name, why in not_judged.items() if name not in properties}}
 
 
 def about(result: Result, name: str) -> Result:
-    """The result of an engine that checks only this property, so that the verdict of both is the same."""
+    """Return the result with `name` as its only property, whose verdict is that of the result."""
     is_decided = result.verdict in _DECIDED
     properties, not_judged = ({name: result.verdict.value}, {}) if is_decided else ({}, {name: result.message})
     return replace(result, details={**result.details, "properties": properties, "not_judged": not_judged})
 
 
 def substantiated(result: Result) -> Result:
-    """The result, but `unknown` if it says `holds` although no property was checked."""
+    """Return the result, but `unknown` if it says `holds` although no property was checked."""
     if result.verdict is not Verdict.HOLDS or "properties" not in result.details or checked(result):
         return result
     lacking = "; ".join(dict.fromkeys(unchecked(result).values())) or "there is nothing that a property is about"
@@ -64,13 +65,14 @@ def substantiated(result: Result) -> Result:
 
 
 def requiring(result: Result, names: Iterable[str]) -> Result:
-    """The result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
+    """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
     done, lacking = checked(result), unchecked(result)
     missing = {
         name: lacking[name] if name in lacking else f"no such property here: {unknown_value(name, names_of(result))}"
         for name in names
         if name not in done
     }
+    # A violation or invalid input says more than a missing property, so only `holds` is replaced.
     if result.verdict is not Verdict.HOLDS or not missing:
         return result
     details = {"properties": {}, **result.details, "not_judged": _detail(result, "not_judged") | missing}
@@ -83,12 +85,12 @@ def _unknown(result: Result, reason: str) -> Result:
 
 
 def names_of(result: Result) -> list[str]:
-    """All properties of a result's subject, checked or not."""
+    """Return all properties of a result's subject, checked or not."""
     return [*checked(result), *unchecked(result)]
 
 
 def unmatched(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
-    """An `unknown` result for each required property that none of the subjects has, so that a misspelt name never passes."""
+    """Return an `unknown` result for each required property that no subject has, so that a misspelt name never passes."""
     known = dict.fromkeys(name for result in results for name in names_of(result))
     messages = {name: f"no subject has the required property {name}{similar(name, known)}" for name in names if name not in known}
     return [about(Result(name, "requirement", Verdict.UNKNOWN, message=message), name) for name, message in messages.items()]

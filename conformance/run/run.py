@@ -1,4 +1,4 @@
-"""`kubeproof run v1`: the record of everything that happened (docs/run-format.md). Reader and writer, both streaming.
+"""Reads and writes Runs, kubeproof's format for traces (docs/run-format.md). Both directions stream.
 
 A Run has a header line, and one line per event. The envelope is the same for every system; each system defines the types of its
 own actions, arguments, messages and states on top of it (raft_events.py).
@@ -26,6 +26,7 @@ class Header(Struct, forbid_unknown_fields=True, kw_only=True):
     system: str
     source: str = ""
     options: dict[str, Any] = field(default_factory=dict)
+    """A Run can be replayed only if these determine its events."""
 
 
 class _Kind(Struct):
@@ -68,7 +69,7 @@ class LineSink(Protocol):
 
 
 class RunWriter:
-    """Writes a Run, event by event. Equal events give equal bytes: fields in a fixed order, no spaces."""
+    """Writes a Run, event by event. Equal events give equal bytes, so that two Runs can be compared as files."""
 
     def __init__(self, file: LineSink, header: Header) -> None:
         self._file = file
@@ -99,7 +100,7 @@ class RunReader(Generic[AnyEvent]):
         self._decoder = _EventDecoder[AnyEvent](path, event_type, line=number + 1)
 
     def blocks(self) -> Iterator[tuple[int, list[AnyEvent | None]]]:
-        """The number of a line, and the events from that line on, one per line (None: a blank line)."""
+        """Yield the number of a line, and the events from that line on. A blank line is None, which keeps the count."""
         for block in self._blocks:
             yield from self._decoder.decode(block)
 
@@ -166,10 +167,11 @@ def _is_header(line: bytes) -> bool:
 
 
 def run_format(system: str, open_: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | Judged]) -> Format:
-    """The format of a system's Runs."""
+    """Return the format of a system's Runs."""
 
     def recognises(line: bytes) -> bool:
         try:
+            # Every format is offered the line, so a search for bytes spares most of them the parsing.
             return b'"kubeproof"' in line and bool(json.decode(line, type=_System).system == system)
         except (ValueError, RecursionError):
             return False
@@ -184,6 +186,7 @@ class _GivenTwice(Exception):
 def _require_single_fields(path: str, number: int, line: bytes) -> None:
     """Raise InvalidInput if an object in the line has a duplicate field. Lines that are not JSON are rejected elsewhere."""
     try:
+        # msgspec has no hook that sees duplicate fields. Numbers stay text, because their values do not matter here.
         std_json.loads(line, object_pairs_hook=_single_fields, parse_int=str, parse_float=str)
     except _GivenTwice as error:
         raise InvalidInput(path, number, f"expected each field once, got {str(error)!r} twice") from error

@@ -1,4 +1,4 @@
-"""Verdicts and results, which every engine returns: for people, for `--json` and as an exit code."""
+"""Every engine returns a Result with one of four verdicts, from which the text, the JSON and the exit code follow."""
 
 from __future__ import annotations
 
@@ -8,29 +8,33 @@ from enum import StrEnum
 
 
 class Verdict(StrEnum):
-    """The four verdicts; `unknown` means a limit or too little data, `invalid` that the input or an assumption is broken."""
+    """The verdict on an input. There are four, so that neither a limit nor broken input can be taken for a pass."""
 
     HOLDS = "holds"
+    """At least one property was checked, and all checked ones hold."""
     VIOLATED = "violated"
     UNKNOWN = "unknown"
+    """A limit was reached, or the input has too little data."""
     INVALID = "invalid"
+    """The input or an assumption is broken."""
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The verdict on one subject.
-
-    `kind` is the command's name in the singular (check, interaction, simulation), `property` the id of the first violated
-    property, `message` one sentence without a newline, `details` the fields that this kind adds (docs/command-line.md).
-    """
+    """The verdict on one input, with its explanation."""
 
     subject: str
+    """The input, named as the user gave it."""
     kind: str
+    """What was done, as a noun: check, exploration, simulation and so on."""
     verdict: Verdict
     property: str | None = None
+    """The id of the first violated property."""
     message: str = ""
+    """One sentence without a newline."""
     seconds: float = 0.0
     details: Mapping[str, object] = field(default_factory=dict)
+    """The fields that this kind adds (docs/command-line.md). They must be serializable as JSON."""
 
     def as_json(self) -> dict[str, object]:
         return {
@@ -45,8 +49,12 @@ class Result:
 
 
 def exit_code(verdicts: Iterable[Verdict]) -> int:
-    """1 if any is violated, else 3 if any is invalid, else 2 if any is unknown, else 0. (4 is an internal error.)"""
+    """Return 1 if any verdict is violated, else 3 if any is invalid, else 2 if any is unknown, else 0.
+
+    Code 4 is reserved for internal errors.
+    """
     seen = set(verdicts)
+    # A violation stays true whatever is wrong with other inputs, so it is never hidden behind their codes.
     for verdict, code in ((Verdict.VIOLATED, 1), (Verdict.INVALID, 3), (Verdict.UNKNOWN, 2)):
         if verdict in seen:
             return code
@@ -54,9 +62,9 @@ def exit_code(verdicts: Iterable[Verdict]) -> int:
 
 
 class InvalidInput(Exception):
-    """Input that cannot be judged: its place, and what was expected there. Becomes verdict `invalid`.
+    """Raised for input that cannot be checked. It says what was expected where, and becomes the verdict `invalid`.
 
-    `where` is a file's name as the user gave it, `line` is 1-based (None where the input has no lines).
+    `where` is a file's name as the user gave it. `line` counts from 1, and is None if the input has no lines.
     """
 
     def __init__(self, where: str, line: int | None, problem: str) -> None:
@@ -73,5 +81,5 @@ LONGEST_TEXT = 500
 
 
 def shortened(text: str) -> str:
-    """The text, or its beginning if it is too long."""
+    """Return the text, or its beginning if it is too long."""
     return text if len(text) <= LONGEST_TEXT else f"{text[:LONGEST_TEXT]}..."

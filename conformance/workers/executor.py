@@ -1,4 +1,4 @@
-"""What does the tasks of a command: an Executor. The result of a task does not depend on which one it is."""
+"""An Executor runs the tasks of a command. The result of a task does not depend on which executor runs it."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ R = TypeVar("R")
 
 
 class WorkerLost(Exception):
-    """Workers ended without a result. The message says which, and why."""
+    """Raised if workers have exited without a result. The message says which, and why."""
 
 
 class Executor(Protocol):
-    """Does tasks, several at once."""
+    """Runs independent tasks, possibly concurrently. Their results may arrive in any order."""
 
     def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         """Yield the result of each task as soon as it is ready. A task is taken from `tasks` when its work begins.

@@ -20,23 +20,25 @@ class Worker(Protocol):
         """Give it the next task."""
 
     def receive(self) -> Any:
-        """The result of its task, or the exception that the task has raised. Raises WorkerLost if there will be none."""
+        """Return the result of its task, or the exception that the task has raised. Raises WorkerLost if there will be none."""
 
     def close(self) -> None:
-        """Let it end: there are no more tasks."""
+        """Let the worker exit, since there are no more tasks."""
 
     def stop(self) -> None:
-        """End it, whatever it does."""
+        """Terminate the worker, even in the middle of a task."""
 
 
 W = TypeVar("W", bound=Worker)
 
 
 class Pool(ABC, Generic[W]):
-    """Up to `size` workers. A task whose worker is lost is given to a new one, until it was tried `attempts` times."""
+    """Runs tasks on workers that a subclass starts."""
 
     size: int
+    """The largest number of workers that run at a time."""
     attempts = 1
+    """How often a task is tried in all. Only the loss of its worker causes another attempt, never an exception."""
 
     @abstractmethod
     def start(self, work: Callable[[Any], Any], number: int) -> W:
@@ -44,7 +46,7 @@ class Pool(ABC, Generic[W]):
 
     @abstractmethod
     def ready(self, workers: Collection[W]) -> Iterable[W]:
-        """Those that have a result or are lost. Waits for half a second at most."""
+        """Return the workers that have a result or are lost. It waits for half a second at most, so that limits are checked."""
 
     def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         """Do the tasks as `Executor.over` says."""
@@ -74,6 +76,7 @@ class Pool(ABC, Generic[W]):
                         continue
                     if isinstance(result, Exception):
                         raise result
+                    # The worker gets its next task before the result is yielded, so that it is not idle while the caller runs.
                     for following in waiting:
                         begin(worker, following, 1)
                         break
@@ -84,5 +87,6 @@ class Pool(ABC, Generic[W]):
         finally:
             for worker in busy:
                 worker.stop()
+        # The loss is raised last, so that it costs no results of other tasks.
         if lost:
             raise WorkerLost("; ".join(lost))

@@ -1,11 +1,13 @@
-"""How a controller is declared: what it watches, how a change maps to keys, and one step for one key.
+"""Declares a controller: what it watches, how a change maps to keys, and how one key is reconciled.
 
-    CONTROLLER = Controller("replicaset-controller", (Watched(REPLICA_SETS), Watched(PODS, owner_keys)), reconcile)
+For example: `Controller("replicaset-controller", (Watched(REPLICA_SETS), Watched(PODS, owner_keys("ReplicaSet"))), reconcile)`.
 
-`reconcile(view, memory, key, now)` is a generator: it yields requests, is sent their responses, and returns a Next, or None when
-there is nothing to remember and nothing to wait for. It reads the view, and writes by requests (requests.py) alone. Time is in
-seconds (times.py). A step runs again when a change maps to its key, after `after_s`, and after a failure with growing delays; it
-does not run before the view shows what the last step for this key has written.
+`reconcile(view, memory, key, now)` is a generator: it yields requests, is sent their responses, and returns a Next, or None if
+there is nothing to remember or to wait for. It reads only the view, and writes only by requests (requests.py), so the same code
+runs in a server, a simulation and the model checker. Time is in seconds (times.py).
+
+A key is reconciled again when a change maps to it, after `after_s`, and with exponential backoff after a failure. It is not
+reconciled before the view contains what its last step has written, which replaces Kubernetes' expectations.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from kubeproof.impl.client.view import Key, View, key_of
 
 
 class Change(NamedTuple):
-    """An object before and after a change: `old` is None if it is new, `new` is None if it is gone."""
+    """An object before and after a change. `old` is None if it was created, and `new` if it was deleted; never both."""
 
     resource: Resource
     old: Object | None
@@ -28,24 +30,25 @@ class Change(NamedTuple):
 
     @property
     def value(self) -> Object:
-        """The object as it was seen last."""
+        """Return the object as it was last observed."""
         value = self.old if self.new is None else self.new
         assert value is not None
         return value
 
 
 class Next(NamedTuple):
-    """The end of a step. `memory` is what the next step for the key is given; it must be hashable and immutable."""
+    """The result of a reconcile, like controller-runtime's Result."""
 
     memory: Hashable = None
+    """What the next step for this key is given. It must be hashable and immutable, since it is part of explored states."""
     after_s: float | None = None
-    """Run again after so many seconds, even if nothing changes."""
+    """The key is requeued after this time, even if nothing changes (RequeueAfter)."""
     has_failed: bool = False
-    """Run again with growing delays: 5 ms at first."""
+    """Whether the key is requeued with exponential backoff, from 5 ms on."""
 
 
 class Failed(Exception):
-    """Ends a step that cannot go on. It runs again with growing delays, with the same memory."""
+    """Aborts a step. The key is requeued with exponential backoff, and keeps its memory."""
 
 
 Work = Generator[Request, Response, None]
@@ -58,15 +61,16 @@ Keys = Callable[[View, Change], Iterable[Hashable]]
 
 
 def own_key(_view: View, change: Change) -> Iterable[Key]:
-    """The key of the changed object itself."""
+    """Return the key of the changed object itself."""
     return (key_of(change.value),)
 
 
 def owner_keys(kind: str) -> Keys:
-    """The keys of the owners that control the object, or have controlled it, if they are of a kind."""
+    """Return the function that maps a change to the object's controlling owners of this kind."""
 
     def keys(_view: View, change: Change) -> Iterable[Key]:
         found: dict[Key, None] = {}
+        # A former owner must be reconciled, too: it has one object less.
         for value in (change.old, change.new):
             for owner in (value or {"metadata": {}})["metadata"].get("ownerReferences") or ():
                 if owner.get("controller") and owner["kind"] == kind:
@@ -77,7 +81,7 @@ def owner_keys(kind: str) -> Keys:
 
 
 class Watched(NamedTuple):
-    """A collection that a controller sees. `selector` is a query that leaves some of its objects out."""
+    """A collection that a controller watches. `selector` is a query that omits some of its objects."""
 
     resource: Resource
     keys: Keys = own_key
@@ -85,21 +89,22 @@ class Watched(NamedTuple):
 
 
 def no_keys(_view: View, _change: Change) -> Iterable[Hashable]:
-    """For what a step reads without being called when it changes."""
+    """Map a change to no key, for a collection that steps read but are not triggered by."""
     return ()
 
 
 class Controller(NamedTuple):
-    """`name` is that of its service account. Settings, such as periods, are arguments of the function that makes it."""
+    """A controller's declaration. Settings, such as periods, are arguments of the function that creates it."""
 
     name: str
+    """The name of its service account."""
     watches: tuple[Watched, ...]
     reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting]
-    """Is given the view, the memory of the key (None at first), the key and the time."""
+    """It is given the view, the memory of the key (None at first), the key and the time."""
     starts: tuple[Hashable, ...] = ()
-    """Keys whose step runs at the start, such as that of a periodic pass, which goes on by `after_s`."""
+    """The keys that are reconciled at the start, such as that of a periodic pass, which continues by `after_s`."""
     custom: Callable[[View], Iterable[Watched]] = lambda _view: ()
-    """What it watches of the kinds that users define. It must watch their definitions, too."""
+    """Returns the custom resources to watch. A controller that has any must watch their definitions, too."""
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:
@@ -108,7 +113,7 @@ def sent(request: Request) -> Generator[Request, Response, Object]:
 
 
 def sent_unless_gone(request: Request) -> Generator[Request, Response, Object | None]:
-    """Send a request about an object that may be gone. Returns the object in the response, None if it is. Raises Failed."""
+    """Send a request, and return the object in the response, or None if the object is deleted. Raises Failed."""
     response = yield request
     if response.code == 404:
         return None

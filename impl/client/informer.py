@@ -1,4 +1,4 @@
-"""The state of a collection, kept up to date by a watch (client-go, tools/cache/reflector.go)."""
+"""An informer keeps the state of a collection up to date with a watch (client-go, tools/cache/reflector.go)."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 
 NEWEST_STATE = "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"
+"""The query of a watch that starts with a consistent list of all objects."""
 ANY_STATE = f"{NEWEST_STATE}&resourceVersion=0"
-"""How a watch begins."""
+"""The query of a watch that starts with any state of its API server, which may be stale (kubernetes#59848)."""
 
 
 OK = 200
 ATTEMPTS = 10
+"""A watch that is closed immediately so many times in a row counts as unavailable."""
 
 
 class Stream(Protocol):
@@ -31,30 +33,31 @@ class Stream(Protocol):
 
 
 class Unavailable(Exception):
-    """The server rejects a watch, or ends it at once again and again."""
+    """Raised if the server rejects a watch, or keeps closing it immediately."""
 
 
 def at_the_start(bugs: Bugs) -> str:
-    """The state of the first watch of a program."""
+    """Return the query of a component's first watch."""
     return ANY_STATE if bugs.any_state_at_the_start else NEWEST_STATE
 
 
 def after_a_break(bugs: Bugs) -> str:
-    """The state of a watch that cannot go on where the last one has ended."""
+    """Return the query of a watch that cannot resume where the last one was closed."""
     return ANY_STATE if bugs.any_state_after_a_break else NEWEST_STATE
 
 
 class News(NamedTuple):
-    """Events since the last look. After a new beginning they start with all objects, whatever was there before."""
+    """The events since the last call of `Informer.take`."""
 
     events: list[Event]
     is_new_beginning: bool = False
+    """Whether the informer has listed again. The events then start with all objects, and any other object is deleted."""
     version: int = 0
-    """The version up to which everything was seen."""
+    """The resource version up to which all changes were observed. It never decreases."""
 
 
 class Informer:
-    """`notify` is called when there are events to take. Raises Unavailable, as does `take`."""
+    """Watches one collection, and calls `notify` when there are events to take. Raises Unavailable, as does `take`."""
 
     def __init__(self, path: str, send: Callable[[Request], Response], notify: Callable[[], None], bugs: Bugs = NO_BUGS) -> None:
         self._path, self._send, self._notify, self._bugs = path, send, notify, bugs
@@ -64,13 +67,13 @@ class Informer:
 
     @property
     def has_begun(self) -> bool:
-        """Whether all objects have come that there were at the beginning."""
+        """Return whether the initial list is complete (client-go's HasSynced)."""
         return self._has_begun
 
     def take(self) -> News:
-        """The events since the last call. A watch that has ended goes on from there, or begins again if that is forgotten.
+        """Return the events since the last call. A closed watch resumes, or lists again if its version is compacted.
 
-        There are none before all objects have come, since those that are missing would be taken for deleted.
+        There are no events before the list is complete, since the missing objects would count as deleted.
         """
         self._receive()
         attempts = count()

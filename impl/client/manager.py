@@ -1,6 +1,6 @@
-"""Runs controllers beside an API server, with informers that they share (kube-controller-manager).
+"""Runs controllers with shared informers against an API server (kube-controller-manager).
 
-Everything here is memory. A new leader begins with a new ControllerManager.
+All state here is in memory, so a new leader starts with a new ControllerManager.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from kubeproof.impl.client.requests import DEFINITIONS, Resource
 from kubeproof.impl.client.workers import PATIENCE, Patience, Workers
 
 RESYNC_S = 12 * 60 * 60
-"""The time after which controllers look at all objects again (--min-resync-period)."""
+"""The time after which controllers reconcile all objects again (--min-resync-period)."""
 DISCOVERY_S = 30
-"""A kind of a user that could not be watched is tried again after this time."""
+"""A custom resource that could not be watched is tried again after this time."""
 
 
 class ControllerManager:
@@ -42,16 +42,16 @@ class ControllerManager:
         self._resync_at = self._discover_at = inf
         self._informers: dict[Resource, Informer] = {}
         self._custom: dict[Resource, Informer] = {}
-        """Those of kinds that users have defined. They come and go, and nobody waits for them: one may never begin."""
+        """The informers of custom resources. Controllers do not wait for them, since one of them may never sync."""
         self._changed: dict[Resource, None] = {}
-        """The collections whose informers have news."""
+        """An ordered set of the collections whose informers have events."""
         for resource, _, selector in [each for controller in controllers for each in controller.watches]:
             if resource not in self._informers:
                 self._informers[resource] = self._informer(resource, selector)
                 self._changed[resource] = None
 
     def update(self, now: float, late: Collection[Resource] = ()) -> bool:
-        """Take the events of all watches but those that are late. Returns whether there is something to do."""
+        """Take the events of all watches except the `late` ones. Return whether a key is due."""
         changed, self._changed = self._changed, {each: None for each in self._changed if each in late}
         for resource in changed:
             if resource in self._informers and resource not in late:
@@ -69,16 +69,16 @@ class ControllerManager:
         return self.workers.work(now, self.user_agent)
 
     def sync(self, now: float) -> Iterator[None]:
-        """Work on each key that is due, with an API server that answers at once. Yields after each request."""
+        """Reconcile each key that is due, with an API server that responds immediately. It yields after each request."""
         return answered(self.work(now), self._handle)
 
     def next_time(self) -> float | None:
-        """When there is something to do although nothing changes, or None."""
+        """Return the time at which a key is due although nothing changes, or None."""
         return self.workers.next_time() if self._has_begun else None
 
     @property
     def _has_begun(self) -> bool:
-        """Whether all collections were seen. Before that, controllers would take for missing what they have not seen."""
+        """Return whether all informers have synced. Before that, an object that is not cached yet would count as missing."""
         return all(each.has_begun for each in self._informers.values())
 
     def _update_custom(self, changed: Collection[Resource], now: float) -> None:

@@ -1,4 +1,4 @@
-"""The objects that controllers have seen, with indexes (client-go, tools/cache/thread_safe_store.go)."""
+"""A view is the informer cache of controllers, with indexes (client-go, tools/cache/thread_safe_store.go)."""
 
 from __future__ import annotations
 
@@ -21,35 +21,35 @@ Index = Callable[[Object], Iterable[Hashable]]
 
 
 def key_of(value: Object) -> Key:
-    """The key of an object."""
+    """Return the key of an object."""
     metadata = value["metadata"]
     return Key(metadata.get("namespace", ""), metadata["name"])
 
 
 def by_namespace(value: Object) -> Iterable[Hashable]:
-    """Objects by their namespace."""
+    """Index objects by their namespace."""
     return (value["metadata"].get("namespace", ""),)
 
 
 def by_controller(value: Object) -> Iterable[Hashable]:
-    """Objects by the uid of the owner that controls them; those without one by ("", namespace)."""
+    """Index objects by the uid of their controlling owner, and orphans by ("", namespace), so that they can be adopted."""
     metadata = value["metadata"]
     owners = [each["uid"] for each in metadata.get("ownerReferences") or () if each.get("controller")]
     return owners or [("", metadata.get("namespace", ""))]
 
 
 def by_owner(value: Object) -> Iterable[Hashable]:
-    """Objects by the uids of all their owners."""
+    """Index objects by the uids of all their owners."""
     return {each["uid"] for each in value["metadata"].get("ownerReferences") or ()}
 
 
 def by_node(value: Object) -> Iterable[Hashable]:
-    """Pods by their node, "" for those that are not bound."""
+    """Index pods by their node, and unbound ones by ""."""
     return (value["spec"].get("nodeName", ""),)
 
 
 def by_label(value: Object) -> Iterable[Hashable]:
-    """Objects by their namespace and each of their labels: ("default", "app", "web")."""
+    """Index objects by their namespace and each of their labels: ("default", "app", "web")."""
     metadata = value["metadata"]
     return [(metadata.get("namespace", ""), *label) for label in (metadata.get("labels") or {}).items()]
 
@@ -59,22 +59,26 @@ ViewState = tuple[tuple[Resource, tuple[tuple[Key, str], ...]], ...]
 
 
 class View:
-    """The newest state that was seen of each object. Objects are shared: do not change them."""
+    """The latest observed state of each object. Objects are shared between controllers, so they must not be changed."""
 
     def __init__(self) -> None:
         self._objects: dict[Resource, dict[Key, Object]] = {}
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, dict[Key, Object]]] = {}
+        """The indexes that were used so far. Each covers all objects of its resource, and has no empty entry."""
 
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
-        """The object with a key, or None."""
+        """Return the object with a key, or None."""
         return self._objects.get(resource, {}).get(key)  # type: ignore[call-overload, no-any-return]
 
     def all(self, resource: Resource) -> list[Object]:
-        """All objects of a collection, in the order of their keys."""
+        """Return all objects of a collection, in the order of their keys."""
         return _sorted(self._objects.get(resource, {}))
 
     def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
-        """The objects that an index has under a value, in the order of their keys. An index is made when it is first used."""
+        """Return the objects that an index has under a value, in the order of their keys.
+
+        An index is made when it is first used.
+        """
         found = self._indexes.get((resource, index))
         if found is None:
             found = self._indexes[resource, index] = {}
@@ -84,7 +88,7 @@ class View:
         return _sorted(found.get(value, {}))
 
     def put(self, resource: Resource, key: Key, new: Object | None) -> Object | None:
-        """Take the new state of an object, None if it is gone. Returns the old one."""
+        """Store the new state of an object, or remove it for None. Return the old state."""
         objects = self._objects.setdefault(resource, {})
         old = objects.pop(key, None) if new is None else objects.get(key)
         if new is not None:
@@ -95,7 +99,7 @@ class View:
         return old
 
     def export(self) -> ViewState:
-        """All objects as one hashable value."""
+        """Return all objects as one hashable value."""
         return tuple(
             [
                 (resource, tuple([(key, json.dumps(objects[key], sort_keys=True)) for key in sorted(objects)]))
@@ -105,7 +109,7 @@ class View:
         )
 
     def restore(self, state: ViewState) -> None:
-        """Have these objects, and no others."""
+        """Replace all objects with those of an exported state."""
         self._objects = {resource: {key: json.loads(text) for key, text in objects} for resource, objects in state}
         self._indexes = {}
 
@@ -125,4 +129,5 @@ def _reindex(
 
 
 def _sorted(objects: dict[Key, Object]) -> list[Object]:
+    # The order of insertion depends on history. Sorted, equal views lead to equal decisions.
     return [objects[key] for key in sorted(objects)]

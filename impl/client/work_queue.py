@@ -1,4 +1,4 @@
-"""The keys on which a controller has to work, each once (client-go, util/workqueue)."""
+"""A work queue has the keys that a controller must reconcile, each at most once (client-go, util/workqueue)."""
 
 from __future__ import annotations
 
@@ -27,39 +27,43 @@ class WorkQueue:
     def __init__(self, delay_max_s: float = DELAY_MAX_S) -> None:
         self._delay_max_s = delay_max_s
         self._due: dict[Hashable, None] = {}
+        """An ordered set of the keys that are due now."""
         self._waiting: list[tuple[float, int, Hashable]] = []
+        """A heap of times and keys. The running number breaks ties, since keys need not be comparable."""
         self._times: dict[Hashable, float] = {}
-        """When each waiting key is due. What the heap has besides is outdated."""
+        """The time at which each waiting key is due. An entry of the heap with another time is outdated, and is skipped."""
         self._failures: dict[Hashable, int] = {}
+        """The number of consecutive failures of each key that has any."""
         self._numbers = count()
 
     def add(self, key: Hashable) -> None:
-        """A key is due now."""
+        """Make a key due now."""
         self._due[key] = None
 
     def add_at(self, key: Hashable, time: float) -> None:
-        """A key is due at a time, if not before."""
+        """Make a key due at this time, unless it already waits for an earlier one."""
         if time < self._times.get(key, float("inf")):
             self._times[key] = time
             heappush(self._waiting, (time, next(self._numbers), key))
 
     def add_failed(self, key: Hashable, now: float) -> None:
-        """Try a key again, later each time."""
+        """Requeue a key with exponential backoff."""
         failures = self._failures[key] = self._failures.get(key, 0) + 1
+        # The exponent is capped, since the power would overflow after about a thousand failures.
         self.add_at(key, now + min(FIRST_DELAY_S * 2.0 ** min(failures - 1, 30), self._delay_max_s))
 
     def forget_failures(self, key: Hashable) -> None:
-        """A step has succeeded."""
+        """Reset the backoff of a key, after a step that has succeeded."""
         self._failures.pop(key, None)
 
     def next_time(self) -> float | None:
-        """When the next key is due that waits, or None."""
+        """Return the time at which the next waiting key is due, or None."""
         while self._waiting and self._times.get(self._waiting[0][2]) != self._waiting[0][0]:
             heappop(self._waiting)
         return self._waiting[0][0] if self._waiting else None
 
     def has_due(self, now: float) -> bool:
-        """Whether a key is due."""
+        """Return whether a key is due."""
         time = self.next_time()
         return bool(self._due) or (time is not None and time <= now)
 
@@ -73,7 +77,7 @@ class WorkQueue:
         return iter(due)
 
     def times(self) -> Iterator[tuple[Hashable, float | None]]:
-        """All keys, and when those are due that are not due yet."""
+        """Yield each key with its time, which is None if the key is due."""
         yield from [(key, None) for key in self._due]
         yield from [(key, time) for key, time in self._times.items() if key not in self._due]
 
@@ -83,13 +87,13 @@ class WorkQueue:
         self._times.pop(key, None)
 
     def export(self, now: float) -> QueueState:
-        """The whole state."""
+        """Return the whole state. Its times are relative, so that states which differ only by the clock are equal."""
         waiting = frozenset([(key, relative(time, now)) for key, time in self._times.items()])
         return QueueState(tuple(self._due), waiting, frozenset(self._failures.items()))
 
     @classmethod
     def restore(cls, state: QueueState, now: float) -> WorkQueue:
-        """A queue with this state."""
+        """Return a queue with this state."""
         queue = cls()
         queue._due, queue._failures = dict.fromkeys(state.due), dict(state.failures)
         for key, wait_s in sorted(state.waiting, key=lambda each: (each[1], repr(each[0]))):

@@ -1,7 +1,7 @@
-"""ReplicaSet: as many active pods as it specifies (pkg/controller/replicaset).
+"""The ReplicaSet controller keeps as many active pods as a ReplicaSet specifies (pkg/controller/replicaset).
 
-A pod is active until it is deleted or has ended, so a terminating pod is replaced at once. A ReplicationController
-is the same with a plainer selector.
+A pod is active until it is deleted or has terminated, so a terminating pod is replaced immediately. A ReplicationController is
+the same with a plainer selector.
 """
 
 from __future__ import annotations
@@ -37,19 +37,19 @@ FAILURE = "ReplicaFailure"
 
 
 def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
-    """The controller for all ReplicaSets."""
+    """Return the controller for all ReplicaSets."""
     pods = Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS))
     return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs, pick, REPLICA_SETS))
 
 
 def replication_controller(bugs: Bugs) -> Controller:
-    """The controller for all ReplicationControllers."""
+    """Return the controller for all ReplicationControllers."""
     watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
     return Controller("replication-controller", watches, partial(_reconcile, bugs, first, REPLICATION_CONTROLLERS))
 
 
 def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
-    """Create what is missing or delete what is too much, then count the pods as they were before."""
+    """Create missing pods or delete surplus ones, then write the status as it was observed before that."""
     replica_set = view.get(resource, key)
     if replica_set is None:
         return None
@@ -61,16 +61,18 @@ def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: 
     status = _status(replica_set, pods, terminating, problem, now)
     if resource == REPLICATION_CONTROLLERS:
         del status["terminatingReplicas"]
+    # Each write of the status triggers another reconcile, so an unchanged status is not written.
     if status != replica_set["status"]:
         yield from sent(replace(f"{resource.path(*key)}/status", replica_set | {"status": status}))
     min_ready_s = replica_set["spec"].get("minReadySeconds", 0)
+    # No event announces that minReadySeconds have passed, so the key is requeued for that time.
     return Next(after_s=available_in_s(pods, min_ready_s, now), has_failed=bool(problem))
 
 
 def _scale(
     bugs: Bugs, pick: Pick, view: View, replica_set: Object, pods: list[Object], now: float
 ) -> Generator[Request, Response, str]:
-    """Returns the message of a failure, or ""."""
+    """Create or delete pods, and return the message of a failure, or ""."""
     surplus = len(pods) - replica_set["spec"]["replicas"]
     if surplus < 0:
         new = create(PODS.path(replica_set["metadata"]["namespace"]), pod_of(replica_set["spec"]["template"], replica_set))
@@ -79,6 +81,7 @@ def _scale(
     problem = ""
     if surplus:
         for pod in least_missed(pods, _neighbours(view, replica_set), now, min(surplus, BURST), pick):
+            # The cached pod may be stale. The version protects a pod that was released meanwhile (kubernetes#138818).
             checked = ("uid",) if bugs.released_pods_deleted else ("uid", "resourceVersion")
             preconditions = {name: pod["metadata"][name] for name in checked}
             response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"], preconditions=preconditions)
@@ -88,7 +91,7 @@ def _scale(
 
 
 def _neighbours(view: View, replica_set: Object) -> list[Object]:
-    """The pods of all ReplicaSets with the same controlling owner; none for a ReplicaSet that has no such owner."""
+    """Return the pods of all ReplicaSets with the same controlling owner; none for a ReplicaSet that has no such owner."""
     owner = controller_of(replica_set)
     siblings = view.select(REPLICA_SETS, by_controller, owner) if owner else []
     return [pod for each in siblings for pod in view.select(PODS, by_controller, each["metadata"]["uid"])]

@@ -33,7 +33,7 @@ _RECOVERING = clock.RECOVERING
 
 @dataclass(frozen=True, slots=True)
 class Elector:
-    """The program of one candidate. It is stateless: `step` takes a state and returns the next one with the outputs."""
+    """The code of one candidate. It is stateless: `step` takes a state, and returns the next one with the outputs."""
 
     identity: str
     options: Options = field(default_factory=Options)
@@ -83,7 +83,7 @@ class Elector:
         return clock.slack(self.options, state)
 
     def is_leader(self, state: ElectorState) -> bool:
-        """Whether the candidate was the holder at its last observation, which does not imply that it acts as leader."""
+        """Return whether the candidate was the holder at its last observation, which does not imply that it acts as leader."""
         return is_leader(state, self.identity)
 
     def is_healthy(self, state: ElectorState) -> bool:
@@ -100,6 +100,7 @@ class Elector:
         again = state.phase is Phase.STOPPED and self.options.restart
         if state.phase is not Phase.IDLE and not again:
             return None
+        # The request id survives, so that a late response to the previous Run is not taken for one to this Run.
         fresh = ElectorState(request_id=state.request_id, working=state.working, gated=state.gated, wall_time=state.wall_time)
         return self._begin_attempt(fresh, Phase.ACQUIRE)
 
@@ -272,7 +273,7 @@ class Elector:
         return state, (Callback(CallbackKind.GUARDED_CONTEXT_CANCELLED, self.identity),)
 
     def _report_transition(self, state: ElectorState) -> Step:
-        """client-go's maybeReportTransition: report the observed leader if it has changed."""
+        """Report the observed leader if it has changed (client-go's maybeReportTransition)."""
         leader = state.observed_record.holder_identity
         if leader == state.reported_leader:
             return state, ()

@@ -47,7 +47,7 @@ class MemberOptions:
     catch_up_entries: int = 5000
     """The number of applied entries that a compaction keeps, for followers that are slightly behind."""
     applies_apart: bool = False
-    """Whether `step` leaves what is committed to `apply_next`, as etcd's Raft loop leaves it to another goroutine."""
+    """Whether `step` leaves committed entries to `apply_next`, as etcd's Raft loop leaves them to another goroutine."""
     raft_bugs: RaftBugs = field(default_factory=RaftBugs)
 
     @property
@@ -65,11 +65,13 @@ class Phase(StrEnum):
 
 
 _IN_ORDER = (Phase.WRITE, Phase.SYNC, Phase.SEND, Phase.APPLY)
+"""Messages and responses promise that entries are durable, so the sync precedes both."""
 _SYNCED_LAST = (Phase.WRITE, Phase.APPLY, Phase.SYNC, Phase.SEND)
+"""This is the order of the bug `single_member_answers_before_sync` (etcd#14370)."""
 
 
 class Member:
-    """A running member. `draw_election_timeout` and `is_connected` are chance and network (raft/config.py, consensus.py)."""
+    """A running member. The caller supplies randomness (`draw_election_timeout`) and the network (`is_connected`)."""
 
     def __init__(
         self,
@@ -88,11 +90,13 @@ class Member:
         self.server = EtcdServer(id_, options.server, backend, self, first_id)
         self._wal = WAL(WALState(disk.wal))
         self.log = Log(disk.wal, self._applied)
-        """The log as Raft reads it: with all that was written."""
+        """The log as Raft reads it. It includes the writes that are not synced yet."""
         self._draw = draw_election_timeout
         if self.server.applied_index > self.log.last_index():
             raise StorePanic(f"the backend has entry {self.server.applied_index}, the log ends at {self.log.last_index()}")
         self._unapplied: deque[Entry | Snapshot] = deque()
+        """The entries and snapshots that wait for `apply_next`, in log order. It is empty without `applies_apart`."""
+        # Raft resumes after the backend's index, so the entries that the backend contains are not applied again.
         self._make_node(self.server.applied_index)
         self._messages: list[Message] = []
         self._take_up(None, (), 0)
@@ -196,12 +200,12 @@ class Member:
 
     @property
     def next_to_apply(self) -> Entry | Snapshot | None:
-        """The entry or the snapshot that waits for `apply_next`."""
+        """Return the entry or the snapshot that waits for `apply_next`."""
         return self._unapplied[0] if self._unapplied else None
 
     @property
     def is_about_to_sync(self) -> bool:
-        """Whether the next step syncs the log, which takes as long as the disk does."""
+        """Return whether the next step syncs the log, which takes as long as the disk does."""
         ready = self._ready
         return ready is not None and self._phases[0] is Phase.SYNC and (ready.must_sync or ready.snapshot is not None)
 
@@ -217,7 +221,7 @@ class Member:
         return messages
 
     def take_answers(self) -> list[Answer]:
-        """Return the answers to clients since the last call."""
+        """Return the responses to clients since the last call."""
         return self.server.waits.take_answers()
 
     def _begin(self, ready: Ready, now_ms: int) -> None:

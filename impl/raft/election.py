@@ -26,7 +26,7 @@ class Campaign(Enum):
 
 
 def promotable(raft: Raft) -> bool:
-    """Whether the node may become leader: a voter without a snapshot that is still to be restored (etcd#12163)."""
+    """Return whether the node may become leader: a voter without a snapshot that is still to be restored (etcd#12163)."""
     own = raft.tracker.progress.get(raft.id)
     if own is None or own.is_learner:
         return False
@@ -34,7 +34,7 @@ def promotable(raft: Raft) -> bool:
 
 
 def lease_protects_leader(raft: Raft) -> bool:
-    """Whether the leader was active within the last election timeout, so that votes must be denied (thesis section 4.2.3)."""
+    """Return whether votes are denied because the leader was active within an election timeout (thesis 4.2.3)."""
     return raft.config.check_quorum and raft.lead != NO_ID and raft.election_elapsed < raft.config.election_tick
 
 
@@ -60,7 +60,7 @@ def hup(raft: Raft, campaign: Campaign) -> None:
 
 
 def has_unapplied_conf_changes(raft: Raft, campaign: Campaign) -> bool:
-    """Whether a committed membership change is unapplied: the node must not campaign in the old membership (etcd#7280)."""
+    """Return whether a committed membership change is unapplied: the node must not campaign in the old membership (etcd#7280)."""
     bugs = raft.bugs
     if bugs.campaign_with_unapplied_conf_change:
         return False
@@ -124,8 +124,11 @@ def answer_vote_request(raft: Raft, message: Message) -> None:
 def _may_vote_for(raft: Raft, message: Message) -> bool:
     bugs = raft.bugs
     free_to_vote = (
+        # A repeated request gets the same vote, since the first response may have been lost.
         raft.vote == message.from_
+        # A node that knows the leader of this term grants no new vote: no other candidate can win it.
         or (raft.vote == NO_ID and raft.lead == NO_ID)
+        # A pre-vote is for a future term, and binds no one.
         or (message.type is MessageType.MsgPreVote and message.term > raft.term)
         or bugs.vote_granted_twice
     )

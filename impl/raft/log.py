@@ -28,7 +28,7 @@ class LogState(NamedTuple):
 
 
 class RaftLog:
-    """`max_applying_size` limits the bytes of entries that were handed to the application and are not confirmed."""
+    """The entries of one node, wherever they are kept."""
 
     __slots__ = (
         "_logger",
@@ -44,11 +44,16 @@ class RaftLog:
 
     def __init__(self, storage: Storage, logger: Logger | None = None, max_applying_size: int = NO_LIMIT) -> None:
         self.storage = storage
+        """The entries that the application has made durable."""
         self._logger = logger
         self.unstable = Unstable(storage.last_index() + 1, logger)
+        """The entries and the snapshot that are not durable yet. They take precedence over the storage at the same index."""
         self.max_applying_size = max_applying_size
+        """It limits `applying_size`, so that a long backlog is not loaded into memory all at once."""
         self.applying_size = 0
+        """The bytes of the entries that were handed to the application, and that it has not confirmed."""
         self.applying_paused = False
+        """Whether no entries are handed out until the application confirms some."""
         # a storage begins after its last compaction, which covered applied entries only
         self.committed = self.applying = self.applied = storage.first_index() - 1
 
@@ -70,12 +75,12 @@ class RaftLog:
         return self.storage.last_index() if last is None else last
 
     def last_entry_id(self) -> tuple[int, int]:
-        """(term, index) of the last entry."""
+        """Return the term and the index of the last entry."""
         index = self.last_index()
         return self.term(index), index
 
     def term(self, index: int) -> int:
-        """The term at `index`, known from `first_index() - 1` on. Raises ErrCompacted, ErrUnavailable."""
+        """Return the term at `index`, known from `first_index() - 1` on. Raises ErrCompacted, ErrUnavailable."""
         term = self.unstable.maybe_term(index)
         if term is not None:
             return term
@@ -86,7 +91,7 @@ class RaftLog:
         return self.storage.term(index)
 
     def term_or_zero(self, index: int) -> int:
-        """The term at `index`, or 0 if it is unknown."""
+        """Return the term at `index`, or 0 if it is unknown."""
         try:
             return self.term(index)
         except (ErrCompacted, ErrUnavailable):
@@ -99,21 +104,23 @@ class RaftLog:
             return False
 
     def is_up_to_date(self, term: int, index: int) -> bool:
-        """Whether a log that ends with (term, index) is at least as up to date as this one (Raft paper section 5.4.1)."""
+        """Return whether a log that ends with (term, index) is at least as up to date as this one (Raft paper section 5.4.1)."""
         return (term, index) >= self.last_entry_id()
 
     # ---- appending
 
     def maybe_append(self, prev_index: int, prev_term: int, entries: Sequence[Entry], committed: int) -> int | None:
-        """A follower's append (Raft paper figure 2). Returns the index of the last new entry, or None on a mismatch."""
+        """Append as a follower (Raft paper figure 2). Return the index of the last new entry, or None on a mismatch."""
         if not self.match_term(prev_index, prev_term):
             return None
         last_new = prev_index + len(entries)
+        # The log is truncated only at a conflict. A delayed append would otherwise remove entries that were acknowledged.
         conflict = self.find_conflict(entries)
         if conflict:
             if conflict <= self.committed:
                 raise RaftPanic(f"entry {conflict} conflict with committed entry [committed({self.committed})]")
             self.append(entries[conflict - prev_index - 1 :])
+        # Entries after `last_new` are not known to match the leader's, so its commit index does not cover them.
         self.commit_to(min(committed, last_new))
         return last_new
 
@@ -127,7 +134,7 @@ class RaftLog:
         return self.last_index()
 
     def find_conflict(self, entries: Sequence[Entry]) -> int:
-        """The index of the first entry that the log does not have, either new or in conflict; 0 if there is none."""
+        """Return the index of the first entry that the log does not have, either new or in conflict; 0 if there is none."""
         for entry in entries:
             if not self.match_term(entry.index, entry.term):
                 if self._logger is not None and entry.index <= self.last_index():
@@ -139,9 +146,9 @@ class RaftLog:
         return 0
 
     def find_conflict_by_term(self, index: int, term: int) -> tuple[int, int]:
-        """The last (index, term) up to `index` whose term is at most `term`: entries after it cannot match.
+        """Return the last (index, term) up to `index` whose term is at most `term`. Entries after it cannot match.
 
-        If the local term is unknown, that index with term 0; (0, 0) if there is no such entry.
+        If the local term is unknown, return that index with term 0; if there is no such entry, return (0, 0).
         """
         while index > 0:
             try:
@@ -195,7 +202,10 @@ class RaftLog:
         return self.committed if allow_unstable else min(self.committed, self.unstable.offset - 1)
 
     def has_next_committed_entries(self, allow_unstable: bool) -> bool:
-        """Whether there are entries to apply now. There are none during a pending snapshot, to keep the order unambiguous."""
+        """Return whether there are entries to apply now.
+
+        There are none during a pending snapshot, to keep the order unambiguous.
+        """
         return (
             self.applying < self.committed
             and not self.applying_paused
@@ -204,7 +214,7 @@ class RaftLog:
         )
 
     def next_committed_entries(self, allow_unstable: bool) -> Sequence[Entry]:
-        """The entries to apply now, as many as the size limit allows."""
+        """Return the entries to apply now, as many as the size limit allows."""
         if not self.has_next_committed_entries(allow_unstable):
             return ()
         budget = self.max_applying_size - self.applying_size
@@ -218,16 +228,16 @@ class RaftLog:
     # ---- reading
 
     def snapshot(self) -> Snapshot:
-        """The newest snapshot. Raises ErrSnapshotTemporarilyUnavailable."""
+        """Return the newest snapshot. Raises ErrSnapshotTemporarilyUnavailable."""
         return self.storage.snapshot() if self.unstable.snapshot is None else self.unstable.snapshot
 
     def entries(self, index: int, max_size: int = NO_LIMIT) -> Sequence[Entry]:
-        """The entries from `index` on within `max_size` bytes, but at least one if there is any. Raises ErrCompacted."""
+        """Return the entries from `index` on within `max_size` bytes, but at least one if there is any. Raises ErrCompacted."""
         last = self.last_index()
         return () if index > last else self.slice(index, last + 1, max_size)
 
     def pages(self, low: int, high: int, page_size: int) -> Iterator[Sequence[Entry]]:
-        """Entries [low, high) in pages of `page_size` bytes, so that a long scan does not hold all of them in memory."""
+        """Yield the entries [low, high) in pages of `page_size` bytes, so that a long scan does not hold all in memory."""
         while low < high:
             page = self.slice(low, high, page_size)
             if not page:
@@ -236,7 +246,7 @@ class RaftLog:
             low += len(page)
 
     def slice(self, low: int, high: int, max_size: int) -> Sequence[Entry]:
-        """Entries [low, high) within `max_size` bytes, but at least one. Raises ErrCompacted."""
+        """Return the entries [low, high) within `max_size` bytes, but at least one. Raises ErrCompacted."""
         self._check_bounds(low, high)
         if low == high:
             return ()

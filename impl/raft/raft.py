@@ -34,12 +34,7 @@ _FROM_LEADER = frozenset({MessageType.MsgApp, MessageType.MsgHeartbeat, MessageT
 
 
 class Raft:
-    """The state of one node. Times are in ticks.
-
-    Outgoing messages wait in two queues: those in `messages` may be sent immediately, those in `messages_after_append` depend on
-    state that is unstable now and are sent when it is durable. A node's votes and acknowledgements to itself use the second queue
-    too.
-    """
+    """The state of one node. Times are in ticks."""
 
     __slots__ = (
         "bugs",
@@ -78,25 +73,38 @@ class Raft:
         self.log = RaftLog(config.storage, config.logger, config.max_committed_size_per_ready or config.max_size_per_msg)
         self.max_uncommitted_size = config.max_uncommitted_entries_size or NO_LIMIT
         self.promises = _AFTER_APPEND | _VOTE_REQUESTS if config.vote_request_after_write else _AFTER_APPEND
+        """The types of messages that vouch for stored state, and so must wait for its write."""
 
         self.term = 0
+        """It never decreases, and is durable before any vote or acknowledgement of this term is sent."""
         self.vote = NO_ID
+        """The candidate that this node has voted for in `term`, or NO_ID. Once set, it changes only with the term."""
         self.lead = NO_ID
+        """The leader of `term`, or NO_ID if this node knows none or has forgotten it."""
         self.state = StateType.StateFollower
         self.is_learner = False
         self.tracker = self.new_tracker()
         self.lead_transferee = NO_ID
+        """The target of a leader's transfer, or NO_ID. Proposals are dropped meanwhile, so that the target can catch up."""
         self.pending_conf_index = 0
+        """On a leader, no membership change in the log has a higher index. The next is accepted once this is applied."""
         self.uncommitted_size = 0
+        """An estimate of the payload bytes that a leader has appended and not yet applied. It is never negative."""
         self.election_elapsed = 0
+        """On a leader, the ticks since its last quorum check. On others, those since the last contact, vote or campaign."""
         self.heartbeat_elapsed = 0
         self.randomized_election_timeout = 0
+        """It is drawn anew at each reset, so that two candidates do not split the vote again and again (paper 5.2)."""
 
         self.read_only: ReadOnly = self.new_read_only()
         self.read_states: list[ReadState] = []
+        """Confirmed reads, which the next Ready hands to the application."""
         self.pending_read_index_messages: list[Message] = []
+        """Reads that wait for the leader's first commit in its term, before which its commit index may be stale (thesis 6.4)."""
         self.messages: list[Message] = []
+        """Outgoing messages that may be sent immediately."""
         self.messages_after_append: list[Message] = []
+        """Messages that wait until the present state is durable, including votes and acknowledgements to the node itself."""
         self._start()
 
     def _start(self) -> None:
@@ -161,7 +169,7 @@ class Raft:
     # ---- time
 
     def tick(self) -> None:
-        """One tick of the node's clock."""
+        """Advance the node's clock by one tick."""
         if self.state is StateType.StateLeader:
             self._tick_heartbeat()
         else:
@@ -190,6 +198,7 @@ class Raft:
 
     def reset(self, term: int) -> None:
         """Reset the state of a role, at the beginning of every change of role."""
+        # A change of role within a term keeps the vote. Otherwise the node could vote twice, and two leaders could win.
         if self.term != term or self.bugs.vote_erased_on_reset:
             self.vote = NO_ID
         self.term = term
@@ -252,6 +261,8 @@ class Raft:
         # The unapplied entries may contain a membership change: no other is accepted until all of them are applied.
         self.pending_conf_index = self.log.last_index()
         self.note("become_leader")
+        # Entries of earlier terms are committed only together with one of this term (paper 5.4.2), so the leader appends one
+        # now.
         if not append_entries(self, (Entry(0, 0, EntryType.EntryNormal),)):
             raise RaftPanic("empty entry was dropped")
         if self.logger is not None:
@@ -267,6 +278,7 @@ class Raft:
         if term > self.term:
             if not self._meet_higher_term(message):
                 return
+        # Term 0 marks a local or forwarded message, which is never stale.
         elif 0 < term < self.term:
             self._answer_lower_term(message)
             return
@@ -293,7 +305,7 @@ class Raft:
             step_candidate(self, message)
 
     def _meet_higher_term(self, message: Message) -> bool:
-        """Adopt a higher term, unless the message is a request that must not change this node's term. False if it is ignored."""
+        """Adopt a higher term, unless the message must not change this node's term. Return False if the message is ignored."""
         kind = message.type
         if kind in _VOTE_REQUESTS and message.context != election.CAMPAIGN_TRANSFER and election.lease_protects_leader(self):
             election.log_ignored_vote_request(self, message)

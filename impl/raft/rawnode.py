@@ -96,8 +96,10 @@ class RawNode:
         self.raft = Raft(config)
         self._asynchronous = config.async_storage_writes
         self._prev_hard_state = self.raft.hard_state()
+        """The state that the last Ready reported. A Ready contains only what has changed since."""
         self._prev_soft_state = self.raft.soft_state()
         self._steps_on_advance: list[Message] = []
+        """The node's messages to itself that become true when the application has processed the last Ready."""
 
     def bootstrap(self, peers: Sequence[Peer]) -> None:
         """Bootstrap a cluster with committed entries that add `peers`. Raises ValueError unless the storage is empty."""
@@ -197,6 +199,7 @@ class RawNode:
             committed_entries=tuple(log.next_committed_entries(not self._asynchronous)),
             # Nothing is sent before the write, so messages that depend on it can be included.
             messages=(*raft.messages, *[message for message in raft.messages_after_append if message.to != raft.id]),
+            # A commit index alone needs no sync: after a crash the node learns it again from the leader.
             must_sync=bool(entries) or raft.vote != previous.vote or raft.term != previous.term,
         )
         if self._asynchronous:
@@ -205,7 +208,7 @@ class RawNode:
         return ready
 
     def _messages(self, ready: Ready) -> tuple[Message, ...]:
-        """The messages that do not wait for a write, and the work for the threads."""
+        """Return the messages that do not wait for a write, and the work for the threads."""
         raft, messages = self.raft, list(self.raft.messages)
         append = append_message(raft, ready.entries, ready.hard_state, ready.snapshot)
         if append is not None:
@@ -257,7 +260,7 @@ class RawNode:
         return Status(*self.basic_status(), tracker.config, progress)
 
     def export_state(self) -> NodeState:
-        """The whole state as one immutable, hashable, canonical value, without the storage."""
+        """Return the whole state as one immutable, hashable, canonical value, without the storage."""
         return NodeState(export_raft(self.raft), self._prev_hard_state, self._prev_soft_state, tuple(self._steps_on_advance))
 
     def restore_state(self, state: NodeState) -> None:

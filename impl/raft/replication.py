@@ -122,6 +122,7 @@ def broadcast_heartbeat(raft: Raft) -> None:
 
 def handle_append_entries(raft: Raft, message: Message) -> None:
     log = raft.log
+    # Committed entries match those of every later leader, so they are acknowledged without a comparison.
     if message.index < log.committed:
         _acknowledge(raft, message.from_, log.committed)
         return
@@ -164,6 +165,7 @@ def _append_from_leader(raft: Raft, message: Message) -> int | None:
 
 
 def handle_heartbeat(raft: Raft, message: Message) -> None:
+    # This needs no check, since a leader caps the commit index of a heartbeat at what this follower has acknowledged.
     raft.log.commit_to(message.commit)
     raft.send(Message(MessageType.MsgHeartbeatResp, message.from_, raft.id, raft.term, context=message.context))
 
@@ -224,6 +226,7 @@ def _handle_rejection(raft: Raft, message: Message, progress: Progress) -> None:
 
 def handle_heartbeat_response(raft: Raft, message: Message, progress: Progress) -> None:
     progress.recent_active = True
+    # The last append or its response may have been lost. Without this, a paused flow would never resume.
     progress.msg_app_flow_paused = False
     if progress.match < raft.log.last_index() or progress.state is StateProbe:
         maybe_send_append(raft, message.from_)

@@ -1,4 +1,4 @@
-"""Nodes with their pods as the scheduler sees them (kubernetes, pkg/scheduler/backend/cache).
+"""The scheduler's cache has the nodes with their pods (kubernetes, pkg/scheduler/backend/cache).
 
 It is ahead of the API server by the pods that are about to be bound: they are assumed to be on their nodes. Such a pod is
 observed there later, or forgotten because it was not bound.
@@ -16,13 +16,13 @@ from kubeproof.impl.scheduler.framework.derived import Derived
 from kubeproof.impl.scheduler.framework.infos import Key
 
 ASSUMED_MAX_S = 30
-"""How long a bound pod may stay unobserved, with a bug."""
+"""With the bug `assumed_pods_expire`, a bound pod that stays unobserved for this time is forgotten."""
 REGIONS = ("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region")
 ZONES = ("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone")
 
 
 class CacheState(NamedTuple):
-    """The content of a cache. The last three matter with a bug only."""
+    """The content of a cache. The last three fields are empty unless a bug is injected."""
 
     nodes: tuple[ObjectInfo, ...] = ()
     pods: tuple[PodInfo, ...] = ()
@@ -34,21 +34,24 @@ class CacheState(NamedTuple):
 
 
 class Cache:
-    """Events of nodes and pods come in any order: pods may be there before their node, and after it."""
+    """Nodes and pods come from separate watches, in any order. So a pod may be cached before its node, and after it."""
 
     def __init__(self, bugs: Bugs = NO_BUGS) -> None:
         self._bugs = bugs
         self._nodes: dict[str, ObjectInfo] = {}
         self._pods: dict[str, dict[Key, PodInfo]] = {}
-        """By their node."""
+        """The pods of each node, observed or assumed, by the node's name. No entry is empty."""
         self._places: dict[Key, str] = {}
+        """The node of each pod in `_pods`."""
         self._assumed: dict[Key, None] = {}
+        """An ordered set of the pods that are on a node only in this cache."""
         self._expiring: dict[Key, float] = {}
+        """The time at which each assumed pod is forgotten. It is empty without the bug `assumed_pods_expire`."""
         self._generations: Counter[str] = Counter()
-        """The number of changes of each node."""
+        """The number of changes of each node. It survives the node's deletion, or a new node could be taken for the old one."""
         self._derived = Derived()
         self._taken = Snapshot()
-        """The last snapshot, with the generations of its nodes."""
+        """The last snapshot. It is up to date except for the nodes in `_changed`."""
         self._taken_generations: dict[str, int] = {}
         self._changed: set[str] = set()
 
@@ -62,7 +65,7 @@ class Cache:
         return assumed
 
     def is_assumed(self, pod: PodInfo) -> bool:
-        """Whether a pod was put on a node, and not observed there yet."""
+        """Return whether a pod was put on a node, and not observed there yet."""
         return pod.key in self._assumed
 
     def finish_binding(self, pod: PodInfo, now: float) -> None:
@@ -102,7 +105,7 @@ class Cache:
 
     @property
     def nodes(self) -> tuple[ObjectInfo, ...]:
-        """All nodes."""
+        """Return all nodes."""
         return tuple(self._nodes.values())
 
     def put_node(self, node: ObjectInfo) -> ObjectInfo | None:
@@ -113,7 +116,7 @@ class Cache:
         return old
 
     def remove_node(self, node: ObjectInfo) -> None:
-        """Remove a node that was deleted. Its pods stay known until they are deleted, too: the node may come again."""
+        """Remove a deleted node. Its pods stay cached until they are deleted, too, since the node may be created again."""
         self._nodes.pop(node.name, None)
         if self._bugs.pods_forgotten_with_node:
             for key in self._pods.pop(node.name, {}):
@@ -125,7 +128,7 @@ class Cache:
     # ---- all
 
     def snapshot(self, scheduler_name: str) -> Snapshot:
-        """The nodes with their pods. It shares all that has not changed with the last snapshot."""
+        """Return the nodes with their pods. It shares all that has not changed with the last snapshot."""
         if self._changed:
             self._taken = self._updated(self._taken)
             self._changed.clear()
@@ -139,7 +142,7 @@ class Cache:
         return own
 
     def export(self, now: float) -> CacheState:
-        """The whole state."""
+        """Return the whole state."""
         pods = tuple([pod for name in sorted(self._pods) for pod in self._pods[name].values()])
         state = CacheState(self.nodes, pods, tuple(sorted(self._assumed)))
         state = state._replace(expiring=tuple([(key, end - now) for key, end in sorted(self._expiring.items())]))
@@ -175,7 +178,7 @@ class Cache:
         self._changed.add(name)
 
     def _updated(self, taken: Snapshot) -> Snapshot:
-        """The snapshot with the nodes that have changed since it was taken."""
+        """Return the snapshot with the nodes that have changed since it was taken."""
         nodes, are_same_objects = dict(taken.nodes), True
         for name in self._changed:
             node, old = self._nodes.get(name), nodes.get(name)
@@ -191,7 +194,7 @@ class Cache:
         return Snapshot({name: nodes[name] for name in self._one_of_each_zone()}, derived=self._derived)
 
     def _one_of_each_zone(self) -> list[str]:
-        """The names of all nodes: the first of each zone, then the second (node_tree.go)."""
+        """Return the names of all nodes: the first of each zone, then the second (node_tree.go)."""
         zones: dict[tuple[str, ...], list[str]] = {}
         for node in self._nodes.values():
             zones.setdefault(_zone(node), []).append(node.name)

@@ -20,7 +20,7 @@ from kubeproof.impl.scheduler.framework.infos import Key
 from kubeproof.impl.scheduler.heap import Heap
 
 REJECTED_MAX_S = 300
-"""After this time a rejected pod is tried again, whatever has happened."""
+"""After this time a rejected pod is retried in any case, which covers the changes that hints miss."""
 
 
 class QueuedPod(NamedTuple):
@@ -30,7 +30,7 @@ class QueuedPod(NamedTuple):
     since: float
     """When it was put into the queue, in seconds."""
     number: int
-    """Its place in the order in which pods were put into the queue."""
+    """Its position in the order in which pods were queued, which breaks ties between equal priorities."""
     rejections: int = 0
     errors: int = 0
     """The number of errors since the last rejection."""
@@ -39,11 +39,14 @@ class QueuedPod(NamedTuple):
 
 
 class Hooks(NamedTuple):
-    """Decisions of plugins: the place of a pod in the order, who holds it back, and whether a change may help it."""
+    """The decisions that plugins make for the queue."""
 
     order: Callable[[QueuedPod], Any]
+    """Returns a pod's sort key; the lowest is scheduled first."""
     gate: Callable[[PodInfo], str]
+    """Returns the name of the plugin that holds a pod back, or ""."""
     hint: Callable[[QueuedPod, Change], bool]
+    """Returns whether a change may help a rejected pod."""
 
 
 class QueueState(NamedTuple):
@@ -56,7 +59,7 @@ class QueueState(NamedTuple):
 
 
 class SchedulingQueue:
-    """All times are in seconds."""
+    """Keeps each waiting pod in exactly one of the four places. All times are in seconds."""
 
     def __init__(self, hooks: Hooks, initial_backoff_s: float = 1, max_backoff_s: float = 10) -> None:
         self._hooks, self._initial_backoff_s, self._max_backoff_s = hooks, initial_backoff_s, max_backoff_s
@@ -89,7 +92,7 @@ class SchedulingQueue:
         self._rejected.pop(pod.key, None)
 
     def pop(self) -> QueuedPod | None:
-        """Take the next pod. It has no place in the order any more."""
+        """Remove and return the next pod, or None. Its time and number are cleared, since they no longer matter."""
         for heap in (self._active, self._backoff):
             if queued := heap.head():
                 heap.take(queued.pod.key)
@@ -130,7 +133,7 @@ class SchedulingQueue:
             self._retry(queued, now)
 
     def export(self, now: float) -> QueueState:
-        """The whole state. Pods that have waited for long differ only in their order."""
+        """Return the whole state. Numbers become ranks and long waits are capped, which keeps the state space finite."""
         places = (self._active, self._backoff, self._failed, self._rejected.values())
         numbers = {number: rank for rank, number in enumerate(sorted([each.number for place in places for each in place]))}
 
@@ -163,7 +166,7 @@ class SchedulingQueue:
             self._active.put(queued.pod.key, queued)
 
     def _passes(self, queued: QueuedPod) -> bool:
-        """Whether no PreEnqueue plugin holds a pod back. If one does, it is put in its place."""
+        """Return whether no PreEnqueue plugin holds a pod back. If one does, it is put in its place."""
         key, plugin = queued.pod.key, self._hooks.gate(queued.pod)
         if plugin:
             self._rejected[key] = queued._replace(rejected_by=queued.rejected_by | {plugin})
@@ -172,7 +175,7 @@ class SchedulingQueue:
         return not plugin
 
     def _is_backing_off(self, queued: QueuedPod, now: float) -> bool:
-        """Pauses end together, with the second after the one that they reach."""
+        """Return whether a pod's backoff continues. Backoffs expire together, at the next full second."""
         return (queued.rejections or queued.errors) > 0 and self._backoff_end(queued) >= floor(now)
 
     def _backoff_end(self, queued: QueuedPod) -> int:

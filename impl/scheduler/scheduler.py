@@ -40,10 +40,10 @@ from kubeproof.impl.scheduler.writes import Eviction, Report, Writing
 
 PREEMPTION = "DefaultPreemption"
 UNKNOWN_CODE = 500
-"""A request with such a response may have worked all the same, as one without any."""
+"""From this status code on, the outcome of a request is unknown, as if it had no response."""
 NO_RESPONSE = Response(504, {"message": "the request has timed out"})
 GONE = (404, 409)
-"""The object to be changed is not there any more, or another one has its name."""
+"""These status codes mean that the object is deleted, or that another one has its name."""
 
 
 class Call(NamedTuple):
@@ -58,16 +58,18 @@ Notify = Callable[[Notice, str, float], None]
 
 
 class Failure(NamedTuple):
-    """Why a pod has got no node. `nomination` is the node where room is made for it, "" for none, or None if nothing changes."""
+    """Says why a pod has got no node."""
 
     reason: str
     message: str
     rejected_by: frozenset[str] = frozenset()
+    """The plugins that have rejected the pod. It is empty after an error."""
     nomination: str | None = ""
+    """The node on which preemption frees capacity for the pod, "" to clear its nomination, or None to keep it."""
 
     @classmethod
     def of(cls, status: Status) -> Failure:
-        """The failure of a plugin after the pod had got a node."""
+        """Return the failure of a plugin after the pod had got a node."""
         if status.is_rejection:
             return cls("Unschedulable", no_fit(1, (status,)), frozenset([status.plugin]))
         return cls("SchedulerError", ", ".join(status.reasons))
@@ -86,10 +88,10 @@ class SchedulerState(NamedTuple):
 
 
 class Scheduler:
-    """Times are in seconds since 1970."""
+    """The state of one kube-scheduler, with a method for each step. Times are in seconds since 1970."""
 
     def __init__(self, configuration: Configuration = DEFAULT, bugs: Bugs = NO_BUGS, notify: Notify = lambda *_: None) -> None:
-        """`notify` takes what is to be said about pods: it has no effect on any step."""
+        """Create a scheduler that has observed nothing. `notify` receives Events about pods, and affects no step."""
         self._bugs, self._notify = bugs, notify
         self._profiles = {profile.scheduler_name: profile for profile in configuration.profiles}
         self._plugins = {
@@ -103,11 +105,11 @@ class Scheduler:
         self._objects = Objects()
         self._nominator = Nominator()
         self._pods: dict[Key, PodInfo] = {}
-        """All pods as they were observed."""
+        """Each pod as it was last observed. Unlike the cache, this has no assumed nodes."""
         self._tasks: dict[int, Binding | Writing] = {}
-        """All that waits for a response, or for something else that lets it go on."""
+        """The bindings and writes that wait for a response, a change or a tick, by the number of their Call."""
         self._start = 0
-        """The node where the next search begins."""
+        """The position of the node at which the next search starts, so that all nodes get their turn."""
         self._calls: list[Call] = []
 
     # ---- steps
@@ -122,7 +124,7 @@ class Scheduler:
         return self._taken_calls()
 
     def replace(self, resource: str, values: Iterable[Mapping[str, Any]], now: float) -> list[Call]:
-        """Take all objects of a resource. Its watch was broken: what was deleted since is only missing here."""
+        """Take all objects of a resource, after a broken watch. A known object that is missing was deleted meanwhile."""
         infos = {info.key: info for info in [_info(resource, value) for value in values]}
         for missing in [each for each in self._known(resource) if each.key not in infos]:
             if resource == "pods" and self._bugs.missed_pod_deletions:
@@ -134,7 +136,7 @@ class Scheduler:
         return self._taken_calls()
 
     def tick(self, now: float) -> list[Call]:
-        """Do what is due. To be called about each second."""
+        """Do what is due. Call it about once a second."""
         self._queue.flush(now)
         self._cache.expire(now)
         self._go_on(Awaited.TICK, now)
@@ -156,7 +158,7 @@ class Scheduler:
         return self._taken_calls()
 
     def receive(self, number: int, response: Response | None, now: float) -> list[Call]:
-        """Take the response to a request. None means that there is none: the request may have worked, and may still do so."""
+        """Take the response to a request. None means that there is none: the request may have been applied, or may still be."""
         task = self._tasks[number]
         response = response or NO_RESPONSE
         if isinstance(task, Writing):
@@ -165,18 +167,20 @@ class Scheduler:
             self._tasks[number] = task.answered(response)
             self._advance(number, now)
         else:
+            # The pod may be bound, so it stays assumed. Forgetting it would give its capacity to a second pod
+            # (kubernetes#100140).
             self._tasks[number] = task.unanswered()
         return self._taken_calls()
 
     # ---- state
 
     def snapshot(self, profile: Profile) -> Snapshot:
-        """The cluster as it is for the next decision."""
+        """Return the cluster as it is for the next decision."""
         nodes = self._cache.snapshot(profile.scheduler_name)
         return Snapshot(nodes.nodes, self._nominator.by_node(), self._objects.shown.objects, nodes.node_objects, nodes.derived)
 
     def export(self, now: float) -> SchedulerState:
-        """The whole state, between two steps."""
+        """Return the whole state, between two steps."""
         return SchedulerState(
             tuple([self._pods[key] for key in sorted(self._pods)]),
             self._cache.export(now),
@@ -191,7 +195,7 @@ class Scheduler:
     def restore(
         cls, state: SchedulerState, now: float, configuration: Configuration = DEFAULT, bugs: Bugs = NO_BUGS
     ) -> Scheduler:
-        """A scheduler with this state."""
+        """Return a scheduler with this state."""
         scheduler = cls(configuration, bugs)
         scheduler._pods = {pod.key: pod for pod in state.pods}
         scheduler._cache.restore(state.cache, now)
@@ -268,7 +272,7 @@ class Scheduler:
             self._changed(Change("pods", pod, None), now, priority_max=pod.priority)
 
     def _changed(self, change: Change, now: float, priority_max: int | None = None) -> None:
-        """Retry the pods that a change may help, and let the bindings go on that wait for one."""
+        """Retry the pods that a change may help, and resume the bindings that wait for one."""
         if matters(change):
             self._queue.retry_after(change, now, priority_max)
             for number, task in self._tasks.items():
@@ -279,7 +283,7 @@ class Scheduler:
     # ---- what plugins say about the queue
 
     def _gate(self, pod: PodInfo) -> str:
-        """The plugin that holds a pod back. A pod waits until all its victims are being deleted."""
+        """Return the plugin that holds a pod back. A pod waits until all its victims are being deleted."""
         for plugin in self._profiles[pod.scheduler_name].pre_enqueue:
             if plugin.pre_enqueue(pod):
                 return plugin.name
@@ -294,7 +298,11 @@ class Scheduler:
         return known is not None and known.uid == pod.uid and not known.is_terminating
 
     def _hint(self, queued: QueuedPod, change: Change) -> bool:
-        """Whether a change may help a pod. After an error, everything may, as always if plugins are not to be trusted."""
+        """Return whether a change may help a pod.
+
+        After an error any change may. The plugins' hints miss some changes, so they count only with the bug
+        `changes_overlooked`.
+        """
         plugins = self._plugins[queued.pod.scheduler_name]
         rejecting = [plugins[name] for name in queued.rejected_by if name in plugins]
         trusts_hints = queued.rejected_by and self._profiles[queued.pod.scheduler_name].bugs.changes_overlooked
@@ -303,7 +311,7 @@ class Scheduler:
     # ---- what follows from a decision
 
     def _assume(self, queued: QueuedPod, profile: Profile, decision: Decision, now: float) -> None:
-        """Put the pod on its node, and begin to bind it."""
+        """Put the pod on its node in the cache, so that the next decision counts it, and start to bind it."""
         reserved: Reserved = ()
         for plugin in profile.reserve:
             result = plugin.reserve(decision.state, decision.state.snapshot.nodes[decision.node])
@@ -322,7 +330,7 @@ class Scheduler:
             self._write(Report(queued.pod, nomination=decision.node), now)
 
     def _reject(self, queued: QueuedPod, decision: Decision, now: float) -> None:
-        """Put the pod back into the queue, and make room for it if that helps."""
+        """Put the pod back into the queue, and preempt others if that helps it."""
         if decision.rejection and not decision.rejection.is_rejection:
             self._put_back(queued, Failure("SchedulerError", decision.message), (), now)
             return
@@ -339,7 +347,7 @@ class Scheduler:
             self._write(Eviction(queued.pod, made.chosen.node, victims, made.cleared if victims else ()), now)
 
     def _put_back(self, queued: QueuedPod, failure: Failure, changes: Iterable[Change], now: float) -> None:
-        """Put a pod back into the queue, and report why it has no node. It may be gone by now, or have one."""
+        """Put a pod back into the queue, and report why it has no node, unless it was deleted or bound meanwhile."""
         pod = self._pods.get(queued.pod.key)
         if pod and pod.uid == queued.pod.uid and not pod.node_name:
             self._queue.put_back(queued._replace(pod=pod), failure.rejected_by, changes, now)
@@ -365,7 +373,7 @@ class Scheduler:
     # ---- requests
 
     def _go_on(self, awaited: Awaited, now: float) -> None:
-        """Let all bindings go on that have waited for this."""
+        """Resume all bindings that wait for this."""
         for number in sorted(self._tasks):
             task = self._tasks.get(number)
             if isinstance(task, Binding) and task.awaits is awaited:
@@ -397,7 +405,7 @@ class Scheduler:
         self._send_next(self._free_number(), Writing(work), now)
 
     def _written(self, number: int, writing: Writing, has_worked: bool, now: float) -> None:
-        """Go on after a response. After an error nothing more is sent, and a pod that waits for room looks for it again."""
+        """Continue after a response. After an error nothing more is sent, and a preempting pod is scheduled again."""
         del self._tasks[number]
         if has_worked:
             self._send_next(number, writing._replace(answered=writing.answered + 1), now)
@@ -414,6 +422,7 @@ class Scheduler:
             self._write(Report(writing.work.pod, nomination=writing.work.node), now)
 
     def _free_number(self) -> int:
+        # A growing counter would make states differ that are otherwise equal, so the lowest free number is reused.
         return next(number for number in count() if number not in self._tasks)
 
     def _taken_calls(self) -> list[Call]:

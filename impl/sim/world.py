@@ -23,12 +23,14 @@ class World:
             raise ValueError(f"a seed is an integer from 0 to {SEED_MAX}, not {seed}")
         self.seed = seed
         self.now_ms = 0
+        """The simulated time. It never decreases."""
         self._queue: list[tuple[int, int, Callable[..., object], tuple[Any, ...]]] = []
+        """A heap of times, running numbers, actions and arguments. The number breaks ties, so actions are never compared."""
         self._scheduled = 0
         self._stopped = False
 
     def stream(self, name: str) -> Stream:
-        """The random stream of that name."""
+        """Return the random stream of this name. Each purpose has its own, so that a new fault does not change other choices."""
         return Stream(self.seed, name)
 
     def after(self, delay_ms: int, action: Callable[..., object], *arguments: Any) -> None:
@@ -38,7 +40,7 @@ class World:
 
     @property
     def next_ms(self) -> int | None:
-        """The time of the next action; None if there is none."""
+        """Return the time of the next action; None if there is none."""
         return self._queue[0][0] if self._queue else None
 
     def stop(self) -> None:

@@ -25,11 +25,13 @@ NEVER_COMPACTED = -1
 
 
 class RangeResult(NamedTuple):
-    """`total` is the number of keys in the range, including those beyond the limit; `revision` is the current one."""
+    """The result of a read."""
 
     kvs: list[KeyValue]
     total: int
+    """The number of keys in the range, including those beyond the limit."""
     revision: int
+    """The current revision, even for a read of the past."""
 
 
 class View(Protocol):
@@ -37,11 +39,11 @@ class View(Protocol):
 
     @property
     def revision(self) -> int:
-        """The current main revision."""
+        """Return the current main revision."""
 
     @property
     def compact_revision(self) -> int:
-        """The main revision before which nothing can be read; -1 if there was no compaction."""
+        """Return the main revision before which nothing can be read; -1 if there was no compaction."""
 
     def range(
         self,
@@ -55,10 +57,7 @@ class View(Protocol):
 
 
 class Store:
-    """The records of a backend and their index.
-
-    `compactions` are the scheduled ones that still have records to remove.
-    """
+    """The records of a backend and their index."""
 
     def __init__(self, backend: Backend, lessor: Lessor, compaction_batch_limit: int, bugs: Bugs = NO_BUGS) -> None:
         self.backend = backend
@@ -66,9 +65,13 @@ class Store:
         self.compaction_batch_limit = compaction_batch_limit
         self._bugs = bugs
         self.revision = FIRST_REVISION
+        """The current main revision. It rises by one with each transaction that writes."""
         self.compact_revision = NEVER_COMPACTED
+        """Reads below this revision are rejected, even while their records still exist. It never exceeds `revision`."""
         self.index = TreeIndex(bugs)
+        """The revisions of each key. It exists only in memory, and is rebuilt from the records at each start."""
         self.compactions: deque[Compaction] = deque()
+        """The scheduled compactions that still have records to remove, the oldest first."""
         self._records = backend.key.now
 
     @classmethod
@@ -94,7 +97,7 @@ class Store:
             compaction.schedule(self, scheduled)
 
     def memory(self) -> Memory:
-        """The state in memory that `restore` cannot derive from the records."""
+        """Return the state in memory that `restore` cannot derive from the records."""
         finished = self._finished_compaction()
         told = TreeIndex.restore(self._records, finished, self._bugs)
         if finished < self.compact_revision:
@@ -202,7 +205,7 @@ class WriteTransaction:
 
     @property
     def revision(self) -> int:
-        """The current main revision: that of this transaction once it has written."""
+        """Return the current main revision: that of this transaction once it has written."""
         return self._main if self.events else self._main - 1
 
     @property

@@ -1,4 +1,4 @@
-"""A member's server without consensus: it checks requests, applies them to the store, and answers.
+"""A member's server without consensus: it checks requests, applies them to the store, and responds.
 
 `answer` serves a cluster of one member. Behind consensus, every member calls `apply` with the committed entries in order.
 `check` is called when a request arrives, `read` when a read is served.
@@ -73,7 +73,7 @@ class Options:
 
 
 class Applied(NamedTuple):
-    """The result of an entry: the answer, and the events for watchers."""
+    """The result of an entry: the response, and the events for watchers."""
 
     answer: Response | StoreError
     events: tuple[Event, ...] = ()
@@ -89,6 +89,9 @@ class Server:
         bugs = self.options.bugs
         self._validator = Validator(self.options.version, self.options.max_txn_ops, bugs)
         self.consistent_index = self.backend.meta.now.get(CONSISTENT_INDEX, 0)
+        """The index of the last applied entry. It is committed in one batch with that entry's writes, so no entry is applied
+        twice or skipped after a crash (etcd#13766).
+        """
         self.backend.on_commit = self._note_consistent_index
         self.lessor = Lessor(self.backend, self.options.min_lease_ttl, bugs, self.options.checkpoint_interval_ms)
         self.store = Store.open(self.backend, self.lessor, self.options.compaction_batch_limit, bugs)
@@ -111,11 +114,11 @@ class Server:
         return server
 
     def answer(self, request: Request, now_ms: int) -> Response | StoreError:
-        """Answer a client. Raises StorePanic if the server panics."""
+        """Return the response to a client's request. Raises StorePanic if the server panics."""
         return self.do(request, now_ms).answer
 
     def do(self, request: Request, now_ms: int) -> Applied:
-        """Answer a client, and return the events for watchers. A compaction removes its records at once."""
+        """Return the response to a request, and the events for watchers. A compaction removes its records immediately."""
         try:
             self.check(request)
             if not needs_consensus(request):
@@ -222,6 +225,7 @@ class Server:
         branch = transactions.choose(self.store, request)
         if bugs.ranges_dropped_where_nobody_waits and not answered:
             branch = transactions.without_ranges(branch)
+        # Writes cannot be undone, so whatever could fail is checked before the first one.
         transactions.check(self.store, self.lessor, branch, self.options.version, bugs.previous_looked_up_before_txn)
         writes = self.store.write()
         response = transactions.execute(writes, branch)
@@ -307,7 +311,7 @@ class Server:
 
 
 def needs_consensus(request: Request) -> bool:
-    """Whether a request goes through the log; the others are reads."""
+    """Return whether a request goes through the log; the others are reads."""
     if isinstance(request, TxnRequest):
         return not transactions.is_read_only(request)
     return type(request) in _THROUGH_CONSENSUS

@@ -43,12 +43,7 @@ class ProgressState(NamedTuple):
 
 
 class Progress:
-    """The leader's view of one peer.
-
-    `match` is the last index known to be equal on both sides, `next` the next one to send (match < next always), `sent_commit`
-    the highest commit index already sent. `recent_active` means that the peer was active since the last quorum check.
-    `msg_app_flow_paused` holds appends back until the peer responds.
-    """
+    """The leader's view of one peer."""
 
     __slots__ = (
         "inflights",
@@ -72,13 +67,20 @@ class Progress:
         recent_active: bool = False,
     ) -> None:
         self.match = match
+        """The last index up to which both logs are known to be equal. It never decreases within a term."""
         self.next = next
+        """The first index of the next append. It is always above `match`; the entries between them may be in flight."""
         self.sent_commit = 0
+        """The highest commit index in flight to the peer. It decreases when messages may have been lost."""
         self.state = StateProbe
         self.pending_snapshot = 0
+        """The index of the snapshot in flight in StateSnapshot, and 0 in the other states."""
         self.recent_active = recent_active
+        """Whether the peer has responded since the last quorum check."""
         self.msg_app_flow_paused = False
+        """Whether appends wait for a response of the peer, because a probe is in flight or the window is full."""
         self.inflights = inflights
+        """The window of unacknowledged appends. It is empty outside of StateReplicate."""
         self.is_learner = is_learner
 
     def become_probe(self) -> None:
@@ -120,7 +122,7 @@ class Progress:
             raise RaftPanic(f"sending append in unhandled state {self.state.name}")
 
     def can_bump_commit(self, index: int) -> bool:
-        """Whether sending commit index `index` can still advance the peer's: the one sent before does not reach next-1 yet."""
+        """Return whether sending commit index `index` can advance the peer's: the last one sent is below next-1."""
         return self.sent_commit < index and self.sent_commit < self.next - 1
 
     def maybe_update(self, index: int) -> bool:
@@ -157,7 +159,7 @@ class Progress:
         self.sent_commit = min(self.sent_commit, self.next - 1)
 
     def is_paused(self) -> bool:
-        """Whether entries must not be sent now."""
+        """Return whether entries must not be sent now."""
         return self.msg_app_flow_paused or self.state is StateSnapshot
 
     def __str__(self) -> str:
@@ -175,7 +177,7 @@ class Progress:
         return " ".join(parts)
 
     def clone(self) -> Progress:
-        """A copy that shares no mutable part."""
+        """Return a copy that shares no mutable part."""
         copy = Progress(self.match, self.next, self.inflights.clone())
         copy.restore(self.export())
         return copy

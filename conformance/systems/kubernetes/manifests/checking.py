@@ -1,4 +1,4 @@
-"""From a user's settings to results: reads the manifests, checks what else was given, and explores."""
+"""The entry point of `kubeproof manifests`: it reads the manifests, validates the settings, and explores each event."""
 
 from __future__ import annotations
 
@@ -34,8 +34,9 @@ def results_of(
     progress: Callable[[int, int], None] | None = None,
     suggest: bool = True,
 ) -> list[Result]:
-    """A result for each event. Raises InvalidInput."""
+    """Return a result for each event. Raises InvalidInput."""
     begun = time.perf_counter()
+    # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
     for event in settings.events:
         parse_event(event)
     names = [*PROPERTIES]
@@ -48,6 +49,7 @@ def results_of(
     except LimitReached as limit:
         return [Result(settings.subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)]
     for acceptance in inputs.accepted:
+        # A misspelt name would otherwise accept nothing, without a word.
         _require_known(acceptance, names)
     if out is not None:
         try:
