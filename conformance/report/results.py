@@ -34,7 +34,7 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
     evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
     at, event = result.details.get("line"), result.details.get("event")
     for item in evidence:
-        if at is None or item["line"] != at:
+        if at is None or item["line"] != at or result.details.get("rules") == "raft":  # there each line has a sentence
             lines.append(f"          {_place(item, result)}{printable(str(item['what']))}")
         elif event is not None:  # the message describes this event, but names no line
             lines.append(f"          {_place(item, result)}event {event}")

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.conformance.systems.raft.trace import application, elections, membership, messages, replication, starts
+from kubeproof.conformance.systems.raft.trace import application, elections, membership, messages, replication, safety, starts
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.lacking import lacking_in
 from kubeproof.conformance.systems.raft.trace.node import Node
-from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, PROPERTIES, Property
+from kubeproof.conformance.systems.raft.trace.properties import PROPERTIES, Property
 from kubeproof.conformance.systems.raft.trace.shown_state import catch_up, check, compare, compare_configuration, told
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
@@ -60,10 +60,7 @@ class RaftChecker:
             if handler is not None:
                 node = cluster.nodes.get(event.actor)
                 if node is None or not node.up:
-                    raise CannotBeJudged(
-                        f"actor: expected a start of node {event.actor} before this event; "
-                        "the trace must begin with the cluster's first start"
-                    )
+                    raise not_started(event.actor)
                 if cluster.alternatives and event.actor in cluster.alternatives and kind not in _OF_CLIENTS:
                     _take_ambiguous(cluster, node, handler, event)
                 else:
@@ -75,6 +72,13 @@ class RaftChecker:
             violation.line, violation.event = line, self.events
             self._review(violation)
             raise
+
+
+def not_started(actor: str) -> CannotBeJudged:
+    """The error for an event of a node that is not running."""
+    return CannotBeJudged(
+        f"actor: expected a start of node {actor} before this event; the trace must begin with the cluster's first start"
+    )
 
 
 def _take_ambiguous(cluster: Cluster, node: Node, handler: Handler, event: events.Event) -> None:
@@ -210,7 +214,7 @@ def _apply(cluster: Cluster, node: Node, event: events.Apply) -> None:
 
 
 def _read_request(cluster: Cluster, node: Node, event: events.ReadRequest) -> None:
-    application.ask_read(cluster, node, event.args.id)
+    safety.ask_read(cluster, node, event.args.id)
 
 
 def _read_served(cluster: Cluster, node: Node, event: events.ReadServed) -> None:
@@ -222,7 +226,7 @@ def _crash(_cluster: Cluster, node: Node, _event: events.Crash) -> None:
 
 
 def _panic(_cluster: Cluster, node: Node, event: events.Panic) -> None:
-    raise Violation(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", event.args.reason)
+    raise safety.panic(node, event.args.reason)
 
 
 # By the type of the event. A start has no node yet; what the network does is not judged.

@@ -9,10 +9,15 @@ random-access stack", 1983).
 from __future__ import annotations
 
 from bisect import bisect_right, insort
+from collections.abc import Sequence
+from itertools import chain
 from typing import NamedTuple
 
 Change = tuple[tuple[str, str], ...]
 """A membership change: (type of change, node) each; empty for one that the source does not show, such as leaving a joint one."""
+
+_new = tuple.__new__
+"""It makes a named tuple in half the time of its constructor."""
 
 
 class Segment:
@@ -21,6 +26,7 @@ class Segment:
     __slots__ = (
         "_change_before",
         "_change_indexes",
+        "_first_payload",
         "_later_payloads",
         "_payloads",
         "_terms",
@@ -47,7 +53,8 @@ class Segment:
         self._change_indexes: list[int] = []
         self._change_before = 0 if parent is None else parent.last_change(start - 1)
         self._payloads: list[str] = []
-        # Those behind one that is unknown; of a log from before the trace that may be the last of very many.
+        self._first_payload = start
+        # Those before that one, or behind one that is unknown; of a log from before the trace that may be the last of very many.
         self._later_payloads: dict[int, str] = {}
         self._terms: dict[int, int] = {}
         self.depth: int = 0 if parent is None else parent.depth + 1
@@ -68,21 +75,36 @@ class Segment:
 
     def payload(self, index: int) -> str | None:
         """Payload of an entry of this segment."""
-        at = index - self.start
-        return self._payloads[at] if at < len(self._payloads) else self._later_payloads.get(index)
+        at = index - self._first_payload
+        return self._payloads[at] if 0 <= at < len(self._payloads) else self._later_payloads.get(index)
 
     def fits(self, index: int, payload: str | None) -> bool:
         """Whether the entry at `index` may have this payload; from now on it has."""
         if payload is None:
             return True
-        known = self.payload(index)
-        if known is None:
-            if index - self.start == len(self._payloads):
-                self._payloads.append(payload)
-            else:
-                self._later_payloads[index] = payload
+        payloads, at = self._payloads, index - self._first_payload
+        if 0 <= at < len(payloads):
+            return payloads[at] == payload
+        if at == len(payloads) and index not in self._later_payloads:
+            payloads.append(payload)
             return True
-        return known == payload
+        return self._later_payloads.setdefault(index, payload) == payload
+
+    def forget_payloads(self, through: int, kept: Sequence[range]) -> None:
+        """Forget the payloads up to an index, except those in the `kept` ranges."""
+        count = max(0, min(through, self.last) + 1 - self._first_payload)
+        others = chain(enumerate(self._payloads[:count], self._first_payload), self._later_payloads.items())
+        self._later_payloads = {at: each for at, each in others if at > through or any(at in wanted for wanted in kept)}
+        del self._payloads[:count]
+        self._first_payload += count
+
+    def shorten(self, last: int) -> None:
+        """Forget the entries behind `last`, which no log has."""
+        self.last = last
+        del self._payloads[max(0, last + 1 - self._first_payload) :]
+        self._later_payloads = {at: each for at, each in self._later_payloads.items() if at <= last}
+        while self._change_indexes and self._change_indexes[-1] > last:
+            del self.changes[self._change_indexes.pop()]
 
     def term_at(self, index: int) -> int | None:
         """Term of an entry of this segment, if it is known."""
@@ -112,7 +134,7 @@ class Log(NamedTuple):
         segment = self.segment
         while index < segment.start:
             segment = segment.jump if index < segment.jump.start else segment.parent
-        return Log(segment, index)
+        return _new(Log, (segment, index))
 
     def has_prefix(self, other: Log) -> bool:
         """Whether `other` is this log or the beginning of it."""
@@ -156,9 +178,9 @@ class Log(NamedTuple):
             if index > segment.last:
                 segment.last = index
                 segment.fits(index, payload)
-                return Log(segment, index)
+                return _new(Log, (segment, index))
             if segment.fits(index, payload):
-                return Log(segment, index)
+                return _new(Log, (segment, index))
         siblings = segment.children.setdefault((index, term), [])
         for child in siblings:
             if child.fits(index, payload):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.systems.raft.trace.cluster import Cluster, Membership
+from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import (
     APPLIES_COMMITTED,
     NO_UNAPPLIED_CHANGE,
@@ -18,8 +18,9 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     Guard,
     ProposalGuards,
 )
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Change
-from kubeproof.conformance.systems.raft.trace.node import Node, Voters
+from kubeproof.conformance.systems.raft.trace.node import Node, Voters, shown
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, DURABLE_STATE, ONE_CHANGE_AT_A_TIME
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
@@ -27,11 +28,6 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, V
 # Changes whose effect no event has shown for certain multiply what a membership may be.
 _MOST_POSSIBLE_MEMBERSHIPS = 1 << 10
 _MOST_PEERS = 10_000
-
-
-def shown(voters: Voters, outgoing: Voters = ()) -> str:
-    """A configuration for people."""
-    return f"({' '.join(voters)})" + (f"&&({' '.join(outgoing)})" if outgoing else "")
 
 
 def same(one: Voters, other: Voters) -> bool:
@@ -58,7 +54,7 @@ def apply_change(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     fitting = [
         (index, change)
         for index, change in next_changes
-        if same(voters, _changed(node.voters, change)) or same(voters, node.voters)
+        if same(voters, changed(node.voters, change)) or same(voters, node.voters)
     ]
     if not fitting:
         raise _unexpected(node, voters, next_changes)
@@ -98,7 +94,8 @@ def _next_changes(node: Node) -> Iterator[tuple[int, Change]]:
                 break
 
 
-def _changed(voters: Voters, change: Change) -> Voters:
+def changed(voters: Voters, change: Change) -> Voters:
+    """The voters after a change."""
     members = dict.fromkeys(voters)
     for kind, member in change:
         if not member:
@@ -119,12 +116,12 @@ def _unexpected(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -
     if changes:
         index, change = changes[0]
         reason = f"it applies another change than the next committed one, entry {index}"
-        return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", shown(_changed(node.voters, change)), shown(voters))
+        return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", shown(changed(node.voters, change)), shown(voters))
     later = node.log.changes_after(node.applied_changes[0])
     where = f"the next one is entry {later[0][0]}, beyond commit index {node.commit}" if later else "its log has no further one"
     reason = f"it applies a membership change that no committed entry gives ({where})"
     expected, seen = f"no change of {shown(node.voters)}", shown(voters)
-    guard = APPLIES_COMMITTED if later and same(voters, _changed(node.voters, later[0][1])) else None
+    guard = APPLIES_COMMITTED if later and same(voters, changed(node.voters, later[0][1])) else None
     return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, seen, guard=guard)
 
 
@@ -174,7 +171,7 @@ def _possible(cluster: Cluster, node: Node, place: int) -> list[Membership]:
 
 
 def _after(before: Membership, change: Change) -> Iterator[Membership]:
-    voters = _changed(before.voters, change)
+    voters = changed(before.voters, change)
     for outgoing in _outgoing_after(*before):
         yield _membership(voters, outgoing)
     yield before  # rejected

@@ -112,8 +112,16 @@ class RaftEvent(_Strict, kw_only=True, tag_field="action"):
     state: State | None = None
 
 
+class StartArgs(_Strict, kw_only=True):
+    """`applied` is the index of the last entry that the state machine holds already."""
+
+    applied: Natural | None = None
+
+
 class Start(RaftEvent, tag="start", kw_only=True):
     """A node starts from what is stored; the stored term, vote and membership follow (apply_conf_change, become_follower)."""
+
+    args: StartArgs | None = None
 
 
 class BecomeFollower(RaftEvent, tag="become_follower", kw_only=True):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 
-from kubeproof.conformance.systems.raft.trace import membership
+from kubeproof.conformance.systems.raft.trace import membership, safety
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import (
     ACKNOWLEDGEMENTS,
@@ -13,9 +13,7 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     APPEND_HAS_ENTRIES,
     APPEND_HAS_PREVIOUS,
     APPEND_TELLS_COMMIT,
-    COMMITS_OWN_ENTRY,
     CONFLICT,
-    ENTRY_OF_OWN_TERM,
     HEARTBEAT_TELLS_COMMIT,
     HEARTBEAT_WITHIN_MATCH,
     LEADER_COMMITS,
@@ -32,11 +30,12 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     SNAPSHOT_IS_COMMITTED,
     Guard,
 )
-from kubeproof.conformance.systems.raft.trace.node import Node
+from kubeproof.conformance.systems.raft.trace.ledger import Ledger, Membership
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.node import Node, Replica
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     LEADER_APPEND_ONLY,
-    LEADER_ONLY,
     LOG_MATCHING,
     STATE_MACHINE_SAFETY,
 )
@@ -46,21 +45,21 @@ from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violati
 # ---- the leader's log
 
 
-def announce(cluster: Cluster, node: Node, index: int | None, payload: str | None) -> None:
+def announce(cluster: Ledger, node: Replica, index: int | None, payload: str | None) -> None:
     """A leader is about to append an entry."""
-    _require_leader(cluster, node, "announces an entry", LEADER_PROPOSES)
+    safety.require_leader(cluster, node, "announces an entry", LEADER_PROPOSES)
     node.announced.append((index, payload))
 
 
 def announce_change(cluster: Cluster, node: Node, change: ChangeConfArgs) -> None:
     """A leader is about to append a membership change, unless it is too large."""
     guards = membership.proposed(change)
-    _require_leader(cluster, node, "announces a membership change", guards.is_leader)
+    safety.require_leader(cluster, node, "announces a membership change", guards.is_leader)
     membership.require_one_at_a_time(cluster, node, guards.none_pending)
     node.announced_changes.append(tuple((each.type, each.node) for each in change.changes))
 
 
-def append_announced(cluster: Cluster, node: Node, last: int) -> None:
+def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
     """The leader's log, up to index `last` now, has grown by what it announced, and by an entry that leaves a joint membership.
 
     Such an entry is not announced, nor is a change that changes no voter or learner. A change that was announced may be dropped
@@ -99,8 +98,8 @@ def append_announced(cluster: Cluster, node: Node, last: int) -> None:
 
 def send_append(cluster: Cluster, node: Node, message: Message) -> None:
     """Entries behind one that is in the leader's log, and its commit index."""
-    _require_leader(cluster, node, "sends an append", LEADER_SENDS_APPEND)
-    last = _last_index(message)
+    safety.require_leader(cluster, node, "sends an append", LEADER_SENDS_APPEND)
+    last = last_index(message)
     if last > node.log.last:
         reason = "it sends entries that it does not have"
         guard = APPEND_HAS_ENTRIES if last > message.index else APPEND_HAS_PREVIOUS
@@ -114,20 +113,21 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
         reason = "it names a false previous term"
         raise Violation(LOG_MATCHING, node.id, reason, "message.log_term", term, message.log_term, guard=APPEND_HAS_PREVIOUS)
     if message.entries:
-        _require_own_entries(node, message)
+        require_own_entries(node, node.log, message)
     if message.commit > node.commit:
         reason, expected = "it sends a commit index beyond its own commit index", f"at most {node.commit}"
         raise Violation(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
 
 
-def _last_index(message: Message) -> int:
+def last_index(message: Message) -> int:
     """The index of the last entry of an append, or of the one before its first."""
     return message.index + (len(message.entries) if message.entry_count is None else message.entry_count)
 
 
-def _require_own_entries(node: Node, message: Message) -> None:
+def require_own_entries(node: Replica, log: Log, message: Message) -> None:
+    """The entries of an append are those of the sender's log."""
     for index, entry in enumerate(message.entries, message.index + 1):
-        own = node.log.at(index)
+        own = log.at(index)
         if own.last_term() not in (None, entry.term) or not own.segment.fits(index, entry.payload):
             reason = "it sends an entry that differs from its own"
             expected = f"{own.last_term()}/{own.segment.payload(index)}"
@@ -137,7 +137,7 @@ def _require_own_entries(node: Node, message: Message) -> None:
 
 def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:
     """A commit index that the receiver is known to hold (etcd raft.go, sendHeartbeat)."""
-    _require_leader(cluster, node, "sends a heartbeat", LEADER_SENDS_HEARTBEAT)
+    safety.require_leader(cluster, node, "sends a heartbeat", LEADER_SENDS_HEARTBEAT)
     matched, line = node.matched.get(message.to, (0, 0))
     if message.commit > min(matched, node.commit):
         known = Evidence(line, f"node {message.to} has acknowledged up to index {matched}") if line else None
@@ -159,7 +159,7 @@ def is_newer_snapshot(cluster: Cluster, message: Message) -> bool:
 
 def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
     """A snapshot covers committed entries only."""
-    _require_leader(cluster, node, "sends a snapshot", LEADER_SENDS_SNAPSHOT)
+    safety.require_leader(cluster, node, "sends a snapshot", LEADER_SENDS_SNAPSHOT)
     index = 0 if message.snapshot is None else message.snapshot.index
     if index > node.commit:
         reason = "a snapshot covers entries that are not committed"
@@ -167,14 +167,6 @@ def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, index, guard=SNAPSHOT_IS_COMMITTED)
     link = message.from_, message.to, message.term
     cluster.sent_snapshots[link] = min(index, cluster.sent_snapshots.get(link, index))
-
-
-def _require_leader(cluster: Cluster, node: Node, what: str, guard: Guard) -> None:
-    if node.role != "StateLeader":
-        reason = f"it {what} without being leader"
-        reign = cluster.reigns.get(node.term)
-        led = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
-        raise Violation(LEADER_ONLY, node.id, reason, "state.role", "StateLeader", node.role, guard=None if led else guard)
 
 
 # ---- what a follower does with it
@@ -196,7 +188,7 @@ def _take_append(cluster: Cluster, node: Node, message: Message) -> None:
     if message.index < node.commit:
         return
     log = cluster.leader_log(message.term)
-    last = _last_index(message)
+    last = last_index(message)
     if last > log.last or message.index > node.log.last or node.log.at(message.index) != log.at(message.index):
         return
     sent = log.at(last)
@@ -214,7 +206,7 @@ def _learn_commit(cluster: Cluster, node: Node, message: Message, index: int) ->
 def broken_by_log(cluster: Cluster, node: Node, last: int) -> Guard | None:
     """What a log up to index `last` breaks that is another than the append at hand gives."""
     message = _append_at_hand(node)
-    if message is None or _last_index(message) != last:
+    if message is None or last_index(message) != last:
         return None
     if not _has_previous(node, message):
         return PREVIOUS_MATCHES
@@ -234,7 +226,7 @@ def broken_by_commit(node: Node, commit: int) -> Guard | None:
         return LEARNS_WHAT_MATCHES
     if commit > message.commit:
         return LEARNS_WHAT_APPEND_TELLS
-    return LEARNS_WITHIN_APPEND if commit > _last_index(message) else None
+    return LEARNS_WITHIN_APPEND if commit > last_index(message) else None
 
 
 def _append_at_hand(node: Node) -> Message | None:
@@ -325,25 +317,13 @@ def receive_append_response(cluster: Cluster, node: Node, message: Message) -> N
 
 def evaluate_commit(cluster: Cluster, node: Node, index: int) -> None:
     """A leader's commit index moves to an entry of its own term that a quorum holds."""
-    _require_leader(cluster, node, "evaluates a commit index", LEADER_COMMITS)
+    safety.require_leader(cluster, node, "evaluates a commit index", LEADER_COMMITS)
     if index <= node.commit:
         return
-    acknowledged = [
-        Evidence(line, f"node {peer} has acknowledged up to index {matched}") for peer, (matched, line) in node.matched.items()
-    ]
-    if index > node.log.last:
-        reason = "it commits entries that it does not have"
-        expected = f"at most {node.log.last}"
-        raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, acknowledged, COMMITS_OWN_ENTRY)
-    log = node.log.at(index)
-    if log.last_term() != node.term:
-        reason = f"a leader commits an entry of an older term by counting (entry {index} of term {log.last_term()})"
-        expected = f"{node.commit}, or an entry of term {node.term}"
-        raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, acknowledged, ENTRY_OF_OWN_TERM)
+    acknowledged = safety.acknowledgements(node)
+    safety.require_entry_of_own_term(node, index, acknowledged)
     holders = {peer for peer, (matched, _) in node.matched.items() if matched >= index}
     if lack := node.lacks(holders, ACKNOWLEDGEMENTS):
-        reason = f"entry {index} is held by {membership.shown(tuple(sorted(holders)))} only"
-        expected = f"{node.commit}, without a majority of {membership.shown(node.voters, node.outgoing)}"
-        raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, acknowledged, lack)
+        raise safety.too_few_holders(node, Membership(node.voters, node.outgoing), index, holders, acknowledged, lack)
     cluster.commit(node, index, node.term)
     node.commit = index

@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.raft.trace.guards import (
     VOTED_FOR_NO_OTHER,
     Guard,
 )
-from kubeproof.conformance.systems.raft.trace.node import Node
+from kubeproof.conformance.systems.raft.trace.node import Node, shown
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     CONFIG_CHANGE,
@@ -126,7 +126,7 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     reason = "its configuration is not what the changes that it applied give"
     if state.voters is not None and state.voters != node.voters:
         if not membership.same(state.voters, node.voters):
-            expected, seen = membership.shown(node.voters), membership.shown(state.voters)
+            expected, seen = shown(node.voters), shown(state.voters)
             raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, seen)
         node.voters = state.voters
     outgoing = state.voters_outgoing
@@ -135,5 +135,5 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     if node.outgoing_options:
         membership.settle_outgoing(cluster, node, outgoing)
     elif not membership.same(outgoing, node.outgoing):
-        expected, seen = membership.shown(node.voters, node.outgoing), membership.shown(node.voters, outgoing)
+        expected, seen = shown(node.voters, node.outgoing), shown(node.voters, outgoing)
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, seen)

@@ -24,10 +24,17 @@ def start(cluster: Cluster, event: Start) -> None:
         node = cluster.nodes[event.actor] = Node(event.actor, cluster.stored_before(event.actor, last))
         node.begin(node.log, before)
     else:
-        raise CannotBeJudged(
-            f"state.last_index: expected {before} at the first start of node {event.actor}, got {last}: "
-            "no event shows what its stored entries are; the trace must begin with the cluster's first start"
-        )
+        raise begun_before(event.actor, before, last)
+    if event.args is not None:
+        node.applied = event.args.applied
+
+
+def begun_before(actor: str, before: int, last: int) -> CannotBeJudged:
+    """The error for a first start with entries that nothing explains."""
+    return CannotBeJudged(
+        f"state.last_index: expected {before} at the first start of node {actor}, got {last}: "
+        "no event shows what its stored entries are; the trace must begin with the cluster's first start"
+    )
 
 
 def _start_again(cluster: Cluster, node: Node, before: int, last: int) -> None:

@@ -26,7 +26,7 @@ class Violation(Rejected):
     `reason` says in a few words what was not so; `field` is the event's field that shows it, with what was expected there and
     what was seen. `guard` is the one that keeps the event from being a step of its action in a specification, where there is
     one. `line` and `event` (both 1-based) are set by the checker; all events before are accepted. `proviso` says what the trace
-    must be like.
+    must be like. A checker that sets `happened`, the event as a sentence, gets a message without the names of fields.
     """
 
     def __init__(
@@ -34,9 +34,9 @@ class Violation(Rejected):
         broken: Property,
         node: str,
         reason: str,
-        field: str,
-        expected: object,
-        seen: object,
+        field: str = "",
+        expected: object = "",
+        seen: object = "",
         evidence: Iterable[Evidence | None] = (),
         guard: Guard | None = None,
     ) -> None:
@@ -50,11 +50,15 @@ class Violation(Rejected):
         self.guard = guard
         self.line = 0
         self.event = 0
-        self.proviso = ""
+        self.proviso = self.happened = ""
 
     @property
     def message(self) -> str:
         """One sentence for people."""
+        if self.happened:
+            who = f"node {self.node}"
+            sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
+            return sentence + (f"; expected {self.expected}, seen {self.seen}" if self.expected else "")
         return (
             f"event {self.event}, node {self.node}: {self.reason}; {self.field}: expected {self.expected}, seen {self.seen}; "
             f"the {self.event - 1} events before are accepted{self.proviso}"
@@ -63,7 +67,7 @@ class Violation(Rejected):
     def details(self, path: str | None) -> dict[str, object]:
         """For the details of a result; `path` is the file of the Run or trace."""
         here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, seen {self.seen}"
-        evidence = [*self.evidence, Evidence(self.line, here)]
+        evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or here)]
         guard = {} if self.guard is None else {"guard": self.guard._asdict()}
         return {
             "line": self.line,
@@ -71,6 +75,7 @@ class Violation(Rejected):
             "accepted": self.event - 1,
             "node": self.node,
             "reason": self.reason,
+            "rules": "raft" if self.happened else "etcd",
             **guard,
             "field": self.field,
             "expected": self.expected,

@@ -71,7 +71,7 @@ def test_lines_that_are_invalid_in_every_system(line: bytes) -> None:
     "line",
     [
         b'{"action":"other","actor":"1"}',
-        b'{"action":"start","actor":"1","args":{}}',
+        b'{"action":"start","actor":"1","args":{"index":1}}',
         b'{"action":"start","actor":"1","state":{"term":-1}}',
         b'{"action":"start","actor":"1","state":{"term":9223372036854775808}}',
         b'{"action":"start","actor":"1","state":{"role":"Leader"}}',

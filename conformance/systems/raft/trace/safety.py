@@ -1,0 +1,212 @@
+"""The rules of Raft's safety (Raft paper, figures 2 and 3), which every checker of Raft applies.
+
+The checkers differ in how they learn what a node has done: by etcd's habits, from messages, or from changes of state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from kubeproof.conformance.systems.raft.trace import guards
+from kubeproof.conformance.systems.raft.trace.guards import Guard
+from kubeproof.conformance.systems.raft.trace.ledger import AskedRead, Ledger, Membership, Reign
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.node import Replica, shown
+from kubeproof.conformance.systems.raft.trace.properties import (
+    COMMIT_QUORUM,
+    ELECTION_QUORUM,
+    ELECTION_SAFETY,
+    LEADER_ONLY,
+    MONOTONE_TERM,
+    NO_PANIC,
+    ONE_VOTE_PER_TERM,
+    READS_ARE_LINEARIZABLE,
+    STATE_MACHINE_SAFETY,
+    VOTE_UP_TO_DATE,
+)
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+
+# ---- terms and votes
+
+
+def require_term_not_older(node: Replica, term: int, since: Evidence | None = None) -> None:
+    """A term never goes down."""
+    if term < node.term:
+        reason, expected = "it becomes follower of an older term", f"at least {node.term}"
+        raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, (since,), guards.NEWER_TERM)
+
+
+def require_newer_term(node: Replica, term: int) -> None:
+    """A campaign begins a term."""
+    if term <= node.term:
+        reason, expected = "it campaigns in a term that is not newer", node.term + 1
+        raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, guard=guards.CAMPAIGN_IN_NEWER_TERM)
+
+
+def require_no_other_vote(node: Replica, candidate: str) -> None:
+    """A node keeps the vote of its term."""
+    if node.vote not in ("", candidate):
+        reason = f"it votes a second time in term {node.term}" if candidate else f"it withdraws its vote in term {node.term}"
+        evidence, guard = (node.last_vote(),), guards.VOTED_FOR_NO_OTHER
+        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
+
+
+def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evidence) -> None:
+    """A vote counts for ever, whatever the voter forgets."""
+    first, other = ledger.votes.setdefault((term, voter), (candidate, where))
+    if first != candidate:
+        reason = f"node {voter} has voted for two candidates in term {term}"
+        raise Violation(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
+
+
+def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
+    """Whether a log with this last entry is at least as up to date as `log`, as far as that is known."""
+    own = log.last_term()
+    return own is None or (last_term, last_index) >= (own, log.last)
+
+
+def behind(node: Replica, last_term: int, last_index: int, asked: Evidence) -> Violation:
+    """The violation of a vote for a candidate with this last entry, which is not up to date."""
+    reason = "it votes for a candidate whose log is behind its own"
+    expected, seen = f"at least {node.log.last_term()}/{node.log.last}", f"{last_term}/{last_index}"
+    field = "last term/index of the candidate"
+    return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, seen, (asked,), guards.UP_TO_DATE)
+
+
+# ---- leaders
+
+
+def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
+    """A term has one leader."""
+    earlier = ledger.reigns.get(term)
+    if earlier is not None and earlier.leader != node.id:
+        reason = f"a second node becomes leader of term {term}"
+        evidence, guard = (earlier.evidence(),), node.lacks(node.votes, guards.VOTES)
+        raise Violation(ELECTION_SAFETY, node.id, reason, "actor", earlier.leader, node.id, evidence, guard)
+
+
+def too_few_votes(
+    node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
+) -> Violation:
+    """The violation of a leader whose voters are no quorum of the members."""
+    reason, expected = "it becomes leader without a quorum of votes", f"votes of a majority of {shown(*members)}"
+    return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, shown(voters), votes, guard)
+
+
+def begin_reign(ledger: Ledger, node: Replica) -> None:
+    """A node leads its term, with all that was committed before."""
+    reign = Reign(node.id, node.term, node.log, ledger.line)
+    committed = ledger.committed_before(node.term)
+    if committed is not None:
+        ledger.require_completeness(reign, ledger.committed.at(committed.index), committed)
+    node.become("StateLeader", node.term)
+    ledger.add_reign(reign)
+
+
+def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None) -> None:
+    """Only a leader does `what`."""
+    if node.role != "StateLeader":
+        reason = f"it {what} without being leader"
+        reign = ledger.reigns.get(node.term)
+        led = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
+        raise Violation(LEADER_ONLY, node.id, reason, "state.role", "StateLeader", node.role, guard=None if led else guard)
+
+
+# ---- commitment
+
+
+def acknowledgements(node: Replica) -> list[Evidence]:
+    """What a leader has heard from its followers."""
+    return [Evidence(line, f"node {peer} has acknowledged up to index {index}") for peer, (index, line) in node.matched.items()]
+
+
+def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evidence]) -> None:
+    """A leader counts only the holders of an entry of its own term (Raft paper, figure 8)."""
+    if index > node.log.last:
+        reason, expected = "it commits entries that it does not have", f"at most {node.log.last}"
+        raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
+    if node.log.at(index).last_term() != node.term:
+        raise older_term_counted(node, index, evidence)
+
+
+def older_term_counted(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> Violation:
+    """The violation of a leader that commits an entry of an older term without one of its own behind it."""
+    reason = f"a leader commits an entry of an older term by counting (entry {index} of term {node.log.at(index).last_term()})"
+    expected = f"{node.commit}, or an entry of term {node.term}"
+    return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.ENTRY_OF_OWN_TERM)
+
+
+def too_few_holders(
+    node: Replica,
+    members: Membership,
+    index: int,
+    holders: Collection[str],
+    evidence: Iterable[Evidence | None],
+    guard: Guard | None = None,
+) -> Violation:
+    """The violation of a commit of an entry whose holders are no quorum of the members."""
+    reason = f"entry {index} is held by {shown(tuple(sorted(holders)))} only"
+    expected = f"{node.commit}, without a majority of {shown(*members)}"
+    return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
+
+
+# ---- the state machine
+
+
+def applied_too_early(node: Replica, index: int, since: Evidence | None = None) -> Violation:
+    """The violation of an entry that is applied before it is committed."""
+    reason, expected = "it applies an entry that it does not know to be committed", f"at most {node.commit}"
+    return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
+
+
+def applied_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
+    """The violation of an entry that is applied, although it follows none of the indexes `after`."""
+    reason, expected = "it does not apply entries in order", " or ".join(str(each + 1) for each in sorted(after))
+    guard = guards.APPLIES_FORWARD if index < min(after) else None
+    return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
+
+
+def require_own_entry(node: Replica, index: int, term: int | None, payload: str | None, since: Evidence | None = None) -> Log:
+    """An applied entry is that of the log. Returns the log up to it."""
+    own = node.log.at(index)
+    if (term is not None and own.last_term() not in (None, term)) or not own.segment.fits(index, payload):
+        reason = "it applies another entry than its log has"
+        expected, seen = f"{own.last_term()}/{own.segment.payload(index)}", f"{term}/{payload}"
+        guard = guards.APPLIES_COMMITTED
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, seen, (since,), guard)
+    return own
+
+
+def note_applied(ledger: Ledger, node: Replica, index: int) -> None:
+    """Reads that are requested from now on must see this entry."""
+    if index > ledger.applied_index:
+        ledger.applied_index = index
+        ledger.applied = Evidence(ledger.line, f"node {node.id} applies entry {index}")
+
+
+def ask_read(ledger: Ledger, node: Replica, read: str) -> None:
+    """A client requests a read: the response must have what is applied by now."""
+    if read in ledger.reads:
+        raise CannotBeJudged(f"args.id: expected ids that do not repeat, got {read!r} again")
+    leads = node.term if node.role == "StateLeader" else None
+    ledger.reads[read] = AskedRead(node.id, leads, ledger.applied_index, ledger.applied, ledger.line)
+
+
+def take_read(ledger: Ledger, read: str) -> AskedRead:
+    """The request of a read that is served now."""
+    if read not in ledger.reads:
+        raise CannotBeJudged(f"args.id: expected a read that was requested, got {read!r}")
+    ledger.reads_answered += 1
+    return ledger.reads.pop(read)
+
+
+def stale_read(node: Replica, read: str, asked: AskedRead, index: int, guard: Guard | None = None) -> Violation:
+    """The violation of a read that is served as of an index below the least that it must see."""
+    reason = f"the read {read} does not see what had been applied when it was requested"
+    evidence = (asked.applied, Evidence(asked.line, f"the read {read} is requested"))
+    return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {asked.least}", index, evidence, guard)
+
+
+def panic(node: Replica, reason: str) -> Violation:
+    """The violation of a node that stops."""
+    return Violation(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)
