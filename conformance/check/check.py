@@ -52,11 +52,12 @@ def check_file(
     all_violations: bool = False,
     model: object = None,
     invariants: Sequence[object] = (),
+    rules: str | None = None,
 ) -> Result:
     """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
 
     With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
-    `invariants` are checked besides the properties of the format.
+    `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has several.
     """
 
     def recognised() -> tuple[str, Open]:
@@ -67,6 +68,8 @@ def check_file(
             return folder.name, partial(folder.judge, Path(path), limits, **_keywords(path, folder, invariants))
         row, first, blocks = _recognise(path, format_, limits)
         keywords = _keywords(path, row, invariants)
+        if rules is not None:
+            row = _with_rules(path, row, rules)
         if isinstance(row, WholeFormat):
             chosen = row if model is None else _with_model(path, row, model)
             return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
@@ -85,6 +88,12 @@ def _with_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
     if row.with_model is None:
         raise InvalidInput(path, None, f"expected a client history with --model, got {row.name}")
     return row.with_model(model)
+
+
+def _with_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
+    if not isinstance(row, Format) or rules not in row.open_by_rules:
+        raise InvalidInput(path, None, f"expected a Run of Raft with --rules {rules}, got {row.name}")
+    return row._replace(open=row.open_by_rules[rules])
 
 
 def _opened(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> Opened | Judged:
@@ -109,8 +118,9 @@ def check_merged(paths: Sequence[str], format_: str | None, limits: Limits, inva
         keywords = _keywords(paths[0], row, invariants)
         if isinstance(row, WholeFormat):
             return row.name, partial(row.merge, recordings, limits, **keywords)
-        merged = row.merge(recordings)
-        places.append(merged.place)
+        merged = row.merge(recordings, limits)
+        if isinstance(merged, Opened):
+            places.append(merged.place)
         return row.name, lambda: merged
 
     result = _check(" ".join(paths), format_, recognised, limits)

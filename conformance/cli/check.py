@@ -31,6 +31,9 @@ def _formats() -> list[str]:
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content.")
 @click.option("--merge", is_flag=True, help="Check the files of several servers as one recording.")
+@click.option(
+    "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
+)
 @click.option("--all", "all_violations", is_flag=True, help="List all violations instead of the first of each property.")
 @click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model.")
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable.")
@@ -41,6 +44,7 @@ def check(
     paths: tuple[str, ...],
     format_: str | None,
     merge: bool,
+    rules: str | None,
     all_violations: bool,
     model: str | None,
     always: tuple[str, ...],
@@ -51,7 +55,7 @@ def check(
     """Check recorded runs against the specification.
 
     PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: Runs of kubeproof,
-    traces of etcd-io/raft, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.
+    traces of any Raft library, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.
 
     \b
     Examples:
@@ -66,8 +70,10 @@ def check(
     lines = partial(check_lines, all_violations=all_violations)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
+    if merge and rules is not None:
+        raise click.UsageError("expected no --merge with --rules: a Run has the events of all nodes in one file")
     invariants = _invariants(always, eventually) if always or eventually else ()
-    options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants}
+    options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
     if merge:
         return report.judge("check", [" ".join(paths)], lambda _, limits: check_merged(paths, format_, limits, invariants), lines)
     if cluster is not None:

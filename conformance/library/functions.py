@@ -26,19 +26,25 @@ Path = str | os.PathLike[str]
 def check(
     *paths: Path,
     format_: str | None = None,
+    rules: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
     """Check a recorded run: a file, compressed or not, or a folder. Several files are one recording of several servers.
 
-    The format is recognised by content. What cannot be read is `invalid`, and the message names the line.
+    The format is recognised by content. What cannot be read is `invalid`, and the message names the line. `rules` is
+    "raft" or "etcd", for a Run of Raft.
     """
     from kubeproof.conformance.check import check_file, check_merged
 
     names, limits = [os.fspath(path) for path in paths], Limits(time_limit_s, memory_limit_mb)
     if not names:
         raise TypeError("check() needs a path")
-    return outcome(Checked, check_file(names[0], format_, limits) if len(names) == 1 else check_merged(names, format_, limits))
+    if len(names) == 1:
+        return outcome(Checked, check_file(names[0], format_, limits, rules=rules))
+    if rules is not None:
+        raise TypeError("check() takes one path with rules")
+    return outcome(Checked, check_merged(names, format_, limits))
 
 
 def explore(

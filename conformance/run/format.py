@@ -70,7 +70,8 @@ class Format(NamedTuple):
 
     The first line that a row `recognises` decides the format; `begins` describes such a line for people. Several rows may be
     named `run`, one for each `system` whose Runs are judged. `merge` opens the recordings of several servers as one. `remark`
-    returns what people should know of a recording with this first line.
+    returns what people should know of a recording with this first line. `open_by_rules` replaces `open` if the user chooses
+    one of several sets of rules.
     """
 
     name: str
@@ -78,8 +79,9 @@ class Format(NamedTuple):
     open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | Judged]
     begins: str
     system: str | None = None
-    merge: Callable[[Sequence[Recording]], Opened] | None = None
+    merge: Callable[[Sequence[Recording], Limits], Opened | Judged] | None = None
     remark: Callable[[bytes], str] = lambda _: ""
+    open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
 
 
 class Evidence(NamedTuple):

@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Hashable, Iterator
 from functools import partial
 from itertools import pairwise
+from json import JSONDecoder
 from typing import Any, NamedTuple
 
 from msgspec import json
@@ -104,6 +105,16 @@ def _last_lines(block: bytes) -> Iterator[bytes]:
     raise Incomplete("the last line is cut off and was left out")
 
 
+def leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:
+    """The JSON object with which a line begins, and its text. A logger may write more behind it."""
+    try:
+        text = line.decode()
+        record, end = JSONDecoder().raw_decode(text)
+    except (ValueError, RecursionError):
+        return None, line
+    return (record, text[:end].encode()) if isinstance(record, dict) else (None, line)
+
+
 def _decoded(line: bytes) -> Any:
     """The JSON value; None if the line is not valid JSON."""
     try:
@@ -155,8 +166,8 @@ def _cri_piece(line: bytes) -> _Piece | None:
     return None if found is None else _Piece(found[1], found[3], found[2] == b"F")
 
 
-# The names of the text field in Docker's json-file, journald, go test -json, and the output of log forwarders.
-_FIELDS = ("log", "MESSAGE", "Output", "message", "textPayload", "line")
+# The names of the text field in Docker's json-file, journald, go test -json, log forwarders, and structured loggers.
+_FIELDS = ("log", "MESSAGE", "Output", "message", "textPayload", "line", "msg", "@message")
 
 
 def _json_piece(field: str, line_end: str, line: bytes) -> _Piece | None:

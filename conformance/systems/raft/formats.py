@@ -1,22 +1,37 @@
-"""Recordings of Raft clusters: Runs, and the traces that etcd-io/raft writes by itself."""
+"""Recordings of Raft clusters: Runs, the traces that etcd-io/raft writes by itself, and the facts of any library."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.format import Checker, Format, Opened, Reader, Recording
+from kubeproof.conformance.run.format import Checker, Format, Judged, Opened, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import leading_object
 from kubeproof.conformance.run.run import RunReader, run_format
+from kubeproof.conformance.run.verdict import InvalidInput
+
+RULES = ("raft", "etcd")
+"""What a Run may be judged by: the Raft paper and thesis, or also the habits of etcd-io/raft."""
 
 
-def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | None = None) -> tuple[Reader, Checker]:
+    """The rules are those that are asked for, or that the header names. Otherwise only the reference has to follow etcd's."""
     from kubeproof.conformance.systems.raft.trace import RaftChecker, raft_events
 
     run = RunReader[raft_events.Event](path, raft_events.Event, blocks)
-    return run, RaftChecker(run.header.options)
+    header = run.header
+    rules = rules or header.options.get("rules", "etcd" if header.source.startswith("kubeproof ") else "raft")
+    if rules not in RULES:
+        raise InvalidInput(path, 1, f"options.rules: expected {' or '.join(RULES)}, got {rules!r}")
+    if rules == "etcd":
+        return run, RaftChecker(header.options)
+    from kubeproof.conformance.systems.raft.paper import RunChecker
+
+    return run, RunChecker(header.options)
 
 
 def _open_trace(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
@@ -27,7 +42,7 @@ def _open_trace(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Re
     return reader, RaftChecker(review=reader.times.review)
 
 
-def _merge_traces(recordings: Sequence[Recording]) -> Opened:
+def _merge_traces(recordings: Sequence[Recording], _limits: Limits) -> Opened:
     from kubeproof.conformance.systems.raft.trace.merge import merged
 
     return merged(recordings)
@@ -44,7 +59,25 @@ def _is_of_trace(line: bytes) -> bool:
         return False
 
 
+def _judge_facts(recordings: Sequence[Recording], limits: Limits, *, merges: bool = True) -> Judged:
+    from kubeproof.conformance.systems.raft.facts.judge import judge
+
+    return judge(recordings, limits, merges=merges)
+
+
+def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
+    return _judge_facts([Recording(path, blocks)], limits, merges=False)
+
+
+def _is_of_facts(line: bytes) -> bool:
+    if b'"fact"' not in line and b'"raft-facts"' not in line:
+        return False
+    record = leading_object(line)[0] or {}
+    return record.get("kubeproof") == "raft-facts" or ("fact" in record and "node" in record)
+
+
 FORMATS = (
-    run_format("raft", _open_run),
+    run_format("raft", _open_run)._replace(open_by_rules={name: partial(_open_run, rules=name) for name in RULES}),
     Format("etcd-raft", _is_of_trace, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
+    Format("raft-facts", _is_of_facts, _open_facts, '"node" and "fact" (a fact of a Raft node)', merge=_judge_facts),
 )

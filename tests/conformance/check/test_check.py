@@ -83,7 +83,7 @@ def test_a_run_that_holds(tmp_path: Path, lines: Any, format_: str, pack: Any, t
 
 def test_only_what_the_source_tells_is_said_to_hold(tmp_path: Path) -> None:
     assert fields(check_file(str(GOOD), None, Limits()))["properties"] == dict.fromkeys(IDS - UNTESTED, "holds")
-    unvalidated = HEADER.replace(b"}", b',"options":{"disable_conf_change_validation":true}}')
+    unvalidated = HEADER.replace(b"}", b',"options":{"disable_conf_change_validation":true,"rules":"etcd"}}')
     without_ready = [line for line in run_lines()[1:] if b'"ready"' not in line]
     told = fields(check_bytes(tmp_path, unvalidated + b"".join(without_ready)))["properties"]
     assert told.keys() == IDS_WITHOUT_READS - {"one_change_at_a_time", "durable_state"}
@@ -298,7 +298,7 @@ def test_no_memory_left_is_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         raise MemoryError
 
     monkeypatch.setattr(RaftChecker, "take", take)
-    result = fields(check_bytes(tmp_path, HEADER + START))
+    result = fields(check_bytes(tmp_path, b"".join(run_lines())))
     assert result["verdict"] == "unknown"
     assert "no memory left" in result["message"]
 

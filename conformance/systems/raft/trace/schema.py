@@ -1,16 +1,20 @@
-"""The JSON Schema of the Run, made from the types that read it. `run-v1.schema.json` is its stored result."""
+"""The JSON Schemas of the Run and of facts, made from the types that read them. The files beside this one are the results."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from importlib.resources import files
 from typing import Any
 
 from msgspec import json
 
 from kubeproof.conformance.run.run import Event, Header
+from kubeproof.conformance.systems.raft.facts import lines as facts
 from kubeproof.conformance.systems.raft.trace import raft_events
 
 STORED = files("kubeproof.conformance.systems.raft.trace") / "run-v1.schema.json"
+STORED_FACTS = files("kubeproof.conformance.systems.raft.trace") / "facts-v1.schema.json"
+_DIALECT = "https://json-schema.org/draft/2020-12/schema"
 _REF = "#/$defs/{name}"
 
 
@@ -20,13 +24,19 @@ def run_schema() -> dict[str, Any]:
     # `Header` fills these in for writers.
     definitions["Header"]["required"] = ["kubeproof", "version", "system"]
     return {
-        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "$schema": _DIALECT,
         "title": "kubeproof run v1: one line",
         "anyOf": [header, event],
         "$defs": {**definitions, "RaftEvent": raft_event},
     }
 
 
-def formatted() -> bytes:
-    """The schema as it is stored."""
-    return json.format(json.encode(run_schema(), order="deterministic"), indent=2) + b"\n"
+def facts_schema() -> dict[str, Any]:
+    """One line of the format `raft-facts`: the version line or a fact."""
+    lines, definitions = json.schema_components((facts.Version, facts.Fact), ref_template=_REF)
+    return {"$schema": _DIALECT, "title": "kubeproof raft-facts v1: one line", "anyOf": list(lines), "$defs": definitions}
+
+
+def formatted(schema: Callable[[], dict[str, Any]] = run_schema) -> bytes:
+    """A schema as it is stored."""
+    return json.format(json.encode(schema(), order="deterministic"), indent=2) + b"\n"

@@ -1,0 +1,1 @@
+"""Facts: the changes of state that the hooks of any Raft library print (docs/checking-traces.md)."""

@@ -1,0 +1,109 @@
+"""What the facts have shown of a cluster so far."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Container, Iterator, Set
+
+from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, Receive, Stored
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment
+from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, ONE_CHANGE_AT_A_TIME
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+
+RECEIVED_VOTES, RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgVoteResp"), (Receive, "MsgAppResp")
+
+
+class Premature(Exception):
+    """A fact needs one of another node that has not come yet. It has had no effect, and may be judged again.
+
+    `explain` returns what is wrong if the other never comes. It is given the nodes whose facts may be incomplete.
+    """
+
+    def __init__(self, needs: str, explain: Callable[[Container[str]], Violation | CannotBeJudged]) -> None:
+        self.needs = needs
+        self.explain = explain
+
+
+class FactServer(Server):
+    """A node. `members` is the membership of the last `config` entry in its log, or else the one that it has shown last."""
+
+    __slots__ = (
+        "base",
+        "changed_through",
+        "held",
+        "held_in_time",
+        "log_line",
+        "members",
+        "unnamed_votes",
+        "unstored",
+        "unstored_logs",
+    )
+
+    def __init__(self, id_: str, log: Log) -> None:
+        super().__init__(id_, log)
+        self.members = NOBODY
+        self.base = self.log_line = self.changed_through = 0
+        # By term: the last entry of that term that the node has ever stored, and, if less, the last that it stored in that term.
+        self.held: dict[int | None, int] = {}
+        self.held_in_time: dict[int | None, int] = {}
+        # What is written, but not durable yet, after the number of its write: terms with their votes, and logs.
+        self.unstored: deque[tuple[int, int, str, Evidence]] = deque()
+        self.unstored_logs: deque[tuple[int, Log]] = deque()
+        # The terms in which it has a vote for an unknown node.
+        self.unnamed_votes: set[int] = set()
+
+    def last_append(self) -> Evidence | None:
+        """Where the log has last changed."""
+        what = f"node {self.id} has the entries up to {self.log.last}, the last of term {self.log.last_term()}"
+        return Evidence(self.log_line, what) if self.log_line else None
+
+
+class FactCluster(PaperCluster):
+    """`hooks` are the kinds of fact that are known to be printed. `has_real_order` says whether facts come as they happened."""
+
+    def __init__(self, hooks: Set[object], *, has_real_order: bool) -> None:
+        super().__init__()
+        self.hooks = set(hooks)
+        self.defers_writes = Stored in hooks
+        self.has_real_order = has_real_order
+        self.nodes: dict[str, FactServer] = {}
+        # By the id as it is written in the facts.
+        self.running: dict[Id, FactServer] = {}
+        # The entries of each term, which follow each other, and the memberships of `config` entries.
+        self.segments: dict[int, Segment] = {}
+        self.declared: dict[Log, Membership] = {}
+        self.snapshot_before: Log | None = None
+        self.highest_term = 0
+        # The nodes that must have facts, each with the line that names it.
+        self.expected: dict[str, int] = {}
+        self.forgotten_through = 0
+
+    def not_judged(self) -> dict[str, str]:
+        """Without a clock or messages, a majority is seen to exist, but not that it has existed in time."""
+        lacking = super().not_judged()
+        if not self.has_real_order:
+            by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
+            unordered = (each.id for each, hook in by_messages.items() if hook not in self.hooks)
+            lacking = dict.fromkeys(unordered, "no times with a clock_skew, which order the facts of different nodes") | lacking
+        return lacking
+
+    def memberships_of(self, node: FactServer, before: int) -> Iterator[Membership]:
+        """The memberships by which a node may have counted since the last known commit: its own, if that is beyond `before`."""
+        log = node.log
+        committed = log.at(self.committed.last if self.committed.last <= before else node.commit)
+        in_force = self.declared_in(committed)
+        yield from (node.membership(), node.former) if in_force is None else (in_force,)
+        for index, _ in log.changes_after(committed.last):
+            yield self.declared.get(log.at(index), NOBODY)
+
+    def declared_in(self, log: Log) -> Membership | None:
+        """The membership of the last change in a log, if the entry states it."""
+        change = log.last_change()
+        return self.declared.get(log.at(change)) if change else None
+
+
+def membership(voters: Ids, outgoing: Ids) -> Membership:
+    """The membership with these ids."""
+    return Membership(*(tuple(sorted({str(each) for each in half or ()})) for half in (voters, outgoing)))

@@ -1,0 +1,54 @@
+"""Judges the facts in one file, or in the files of several nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.run import format as formats
+from kubeproof.conformance.run.format import Evidence, Judged, Recording
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order
+from kubeproof.conformance.systems.raft.facts.reader import FactReader
+from kubeproof.conformance.systems.raft.facts.sentences import fact_sentence
+from kubeproof.conformance.systems.raft.trace.violation import Violation
+
+
+def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool) -> Judged:
+    """The verdicts. With `merges` the facts of different nodes may be in any order. Raises InvalidInput."""
+    readers = [FactReader(path, blocks, limits) for path, blocks in recordings]
+    order = Order(readers, merges=merges)
+    cluster = order.cluster
+
+    def place(number: int) -> tuple[str, int]:
+        return recordings[number >> LINE_BITS].path, number & ((1 << LINE_BITS) - 1)
+
+    def judged(verdict: Verdict, remark: str = "") -> Judged:
+        remarks = "; ".join(filter(None, dict.fromkeys((remark, *(each.remark for each in readers)))))
+        properties = {each.id: verdict for each in cluster.judged()}
+        return Judged(order.count, properties, (), cluster.assumptions, remarks, {"rules": "raft"}, cluster.not_judged())
+
+    try:
+        (order.merge if merges else order.follow)()
+    except LimitReached as limit:
+        return judged(Verdict.UNKNOWN, f"{limit}; {order.count} events were accepted")
+    except Failure as failure:
+        error = failure.error
+        if not isinstance(error, Violation):
+            raise InvalidInput(*place(failure.number), str(error)) from error
+        error.happened = fact_sentence(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
+        shown = [each for each in error.evidence if each.line != failure.number]
+        evidence = [Evidence(*place(line), what) for line, what in (*shown, (failure.number, shortened(error.happened)))]
+        result = judged(Verdict.HOLDS)
+        return result._replace(
+            events=order.count + merges,
+            properties={**result.properties, error.property: Verdict.VIOLATED},
+            not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
+            violations=[formats.Violation(error.property, error.message, evidence)],
+            details={**result.details, "line": None if merges else failure.number, "node": error.node},
+        )
+    for node, number in cluster.expected.items():
+        if node not in cluster.nodes:
+            advice = "give the files of all nodes, with --merge; for a node that never runs, print a start"
+            raise InvalidInput(*place(number), f"expected facts of node {node}, which is named here: {advice}")
+    return judged(Verdict.HOLDS)

@@ -1,0 +1,189 @@
+"""The lines of the format `raft-facts`, version 1. Unknown fields are ignored, since loggers add their own."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+from msgspec import Meta, Struct
+
+from kubeproof.conformance.systems.raft.trace.raft_events import Natural
+
+Id = str | int
+Index = Annotated[int, Meta(ge=1, le=2**63 - 1)]
+Ids = tuple[Id, ...] | None
+
+UNNAMED = "?"
+"""The vote of a node that has stored one, but cannot tell for which node."""
+
+
+class Version(Struct, kw_only=True):
+    """The optional line that names the format.
+
+    `ordered` says that the lines of all nodes in this file are in the order in which things happened. `clock_skew` is the number
+    of seconds by which the clocks of two nodes may differ.
+    """
+
+    kubeproof: Literal["raft-facts"]
+    version: Literal[1]
+    source: str = ""
+    ordered: bool = False
+    clock_skew: Annotated[float, Meta(ge=0)] | None = None
+
+
+class Members(Struct, kw_only=True, gc=False):
+    """A membership. `outgoing` is the old half of a joint one."""
+
+    voters: Ids
+    outgoing: Ids = None
+    learners: Ids = None
+
+
+class Entry(Struct, kw_only=True, gc=False):
+    """A log entry. `data` is anything that tells commands apart, and "" in an entry that the state machine need not see.
+
+    A change of the membership has `config` if it counts from its append on, and `changes` if it counts when it is applied.
+    """
+
+    term: Natural
+    data: Any = None
+    config: Members | None = None
+    changes: Any = None
+
+
+class Message(Struct, kw_only=True, gc=False, rename={"from_": "from"}):
+    """A message between two nodes. The types have etcd's names; those that say nothing about safety are passed over."""
+
+    type: str
+    from_: Id
+    to: Id
+    term: Natural = 0
+    index: Natural = 0
+    log_term: Natural = 0
+    reject: bool = False
+
+
+class _Fact(Struct, kw_only=True, gc=False, tag_field="fact"):
+    """`time` is in seconds, milliseconds, microseconds or nanoseconds since 1970, or as in RFC 3339."""
+
+    node: Id
+    time: float | str | None = None
+
+
+class _Write(_Fact, kw_only=True):
+    """`write` numbers the batches of a node that hands several to its storage before the first is durable."""
+
+    write: Natural | None = None
+
+
+class Start(_Fact, tag="start", kw_only=True):
+    """A node has read its storage. `entries` follow the snapshot of entry `base`; `applied` is that of the state machine."""
+
+    term: Natural = 0
+    vote: Id | None = None
+    commit: Natural = 0
+    applied: Natural = 0
+    base: Natural = 0
+    base_term: Natural = 0
+    entries: tuple[Entry, ...] | None = None
+    voters: Ids = None
+    outgoing: Ids = None
+    learners: Ids = None
+
+
+class Term(_Write, tag="term", kw_only=True):
+    """A node writes its term."""
+
+    term: Natural
+
+
+class Vote(_Write, tag="vote", kw_only=True):
+    """A node writes its term and its vote in that term."""
+
+    term: Natural
+    vote: Id | None
+
+
+class Role(_Fact, tag="role", kw_only=True):
+    """A node takes a role, in its present term unless another is given."""
+
+    role: Literal["follower", "pre_candidate", "candidate", "leader"]
+    term: Natural | None = None
+
+
+class Append(_Write, tag="append", kw_only=True):
+    """A node writes entries, which replace all that it has from `index` on."""
+
+    index: Index
+    entries: tuple[Entry, ...] | None
+
+
+class Stored(_Write, tag="stored", kw_only=True):
+    """What a node has written is durable: only the batches up to `write`, and the entries up to `index`, if these are given."""
+
+    index: Natural | None = None
+
+
+class Commit(_Fact, tag="commit", kw_only=True):
+    """A node's commit index has moved."""
+
+    index: Natural
+
+
+class Apply(_Fact, tag="apply", kw_only=True):
+    """A node's state machine gets an entry."""
+
+    index: Index
+    term: Natural | None = None
+    data: Any = None
+
+
+class Snapshot(_Write, tag="snapshot", kw_only=True):
+    """A node has installed or taken a snapshot that ends with this entry.
+
+    `restored` says whether its state machine is set to it. If that is not told, it may be: now, or after some older entries.
+    """
+
+    index: Index
+    term: Natural
+    restored: bool | None = None
+    voters: Ids = None
+    outgoing: Ids = None
+    learners: Ids = None
+
+
+class Config(_Fact, tag="config", kw_only=True):
+    """A node counts votes and acknowledgements by this membership from now on."""
+
+    voters: Ids
+    outgoing: Ids = None
+    learners: Ids = None
+
+
+class Crash(_Fact, tag="crash", kw_only=True):
+    """A node stops."""
+
+
+class Panic(_Fact, tag="panic", kw_only=True):
+    """A node finds its own state impossible."""
+
+    reason: str = ""
+
+
+class Send(_Fact, tag="send", kw_only=True):
+    """A message is about to leave a node."""
+
+    message: Message
+
+
+class Receive(_Fact, tag="receive", kw_only=True):
+    """A message has arrived at a node, and has had no effect yet."""
+
+    message: Message
+
+
+Fact = Start | Term | Vote | Role | Append | Stored | Commit | Apply | Snapshot | Config | Crash | Panic | Send | Receive
+
+
+def voted_for(vote: Id | None) -> str:
+    """The id in a vote, which is empty if there is none."""
+    return str(vote or "")

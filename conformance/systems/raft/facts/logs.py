@@ -1,0 +1,222 @@
+"""A node's log as its facts show it: appends, snapshots, and what of them is stored (Raft paper, sections 5.3 and 7)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.systems.raft.facts import quorums
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
+from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
+from kubeproof.conformance.systems.raft.paper import rules
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.properties import (
+    LEADER_APPEND_ONLY,
+    LOG_MATCHING,
+    ONE_CHANGE_AT_A_TIME,
+    STATE_MACHINE_SAFETY,
+)
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+
+_FORGET_EVERY = 4096
+"""Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
+
+
+def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
+    """The entries follow the log, or replace its end."""
+    old, entries = node.log, fact.entries or ()
+    if fact.index == old.last + 1:
+        node.log = log = extended(cluster, node, old, entries, node.term)
+    else:
+        log = _replace(cluster, node, fact.index, entries)
+    node.log_line = cluster.line
+    cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
+    if log.segment.changes or log.segment is not old.segment:
+        update_members(cluster, node)
+    if not cluster.defers_writes:
+        store(cluster, node, log)
+    elif fact.write is not None:
+        node.unstored_logs.append((fact.write, log))
+
+
+def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequence[Entry]) -> Log:
+    old = node.log
+    if index > old.last:
+        raise CannotBeJudged(
+            f"index: expected at most {old.last + 1}, got {index}: the log of node {node.id} has a gap; "
+            "a hook for append or snapshot is probably missing, or its lines are out of order"
+        )
+    if node.role == "StateLeader":
+        reason = f"it replaces entry {index} while it leads term {node.term}"
+        evidence = (cluster.reigns[node.term].evidence(), node.last_append())
+        raise Violation(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
+    if index <= node.base:  # what a snapshot covers is not read again
+        if entries and index + len(entries) <= node.base + 1:
+            return old
+        entries, index = entries[node.base + 1 - index :], node.base + 1
+    log = extended(cluster, node, old.at(index - 1), entries, node.term)
+    if (shared := common_prefix(old, log)) < node.commit:
+        reason = f"it gives up entry {shared + 1}, which is committed"
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_commit(),))
+    node.durable.replace(log)
+    node.log = log
+    update_members(cluster, node)
+    return log
+
+
+def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
+    """A log with more entries, none of them newer than `term`. Entries of the same index and term end the same log."""
+    for entry in entries:
+        before, log = log, log.append(entry.term, entry.data)
+        if log.segment is not before.segment:
+            _begin_segment(cluster, node, before, log, term)
+        if entry.config is not None or entry.changes is not None:
+            _note_change(cluster, node, before, log, entry)
+    return log
+
+
+def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:
+    term, index = log.last_term() or 0, log.last
+    if own_term is not None and term > max(own_term, 1):
+        raise CannotBeJudged(
+            f"entries: expected a term of at most {own_term}, that of node {node.id}, got {term}: "
+            "the hook for term is probably missing, or prints after that for append"
+        )
+    if index == 1 and cluster.snapshot_before is not None:
+        raise _different_beginnings(node)
+    if term < (before.last_term() or 0):
+        reason = f"it has entry {index} of term {term} behind one of term {before.last_term()}"
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(node.last_append(),))
+    known = cluster.segments.setdefault(term, log.segment)
+    if known is not log.segment:
+        holders = (
+            each for each in cluster.nodes.values() if each.log.has_prefix(Log(known, min(max(index, known.start), known.last)))
+        )
+        how = (
+            "with other data"
+            if before.segment is known or (before.segment is known.parent and index == known.start)
+            else "behind other entries"
+        )
+        reason = f"it has entry {index} of term {term} {how} than the leader of that term has written"
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((each.last_append() for each in holders), None),))
+
+
+def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
+    if node.up and node.role == "StateLeader":
+        pending = before.last_change()
+        cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
+        if pending and not quorums.is_chosen(cluster, node, before.at(pending)):
+            raise Premature(
+                f"entry {pending} on a majority", lambda _: rules.second_change(cluster, node, pending, node.last_append())
+            )
+    log.segment.note_change(log.last, ())
+    if entry.config is not None:
+        own = membership(entry.config.voters, entry.config.outgoing)
+        if cluster.declared.setdefault(log, own) != own:
+            reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
+            raise Violation(LOG_MATCHING, node.id, reason)
+
+
+def update_members(cluster: FactCluster, node: FactServer) -> None:
+    """The log or the shown membership has changed."""
+    node.members = cluster.declared_in(node.log) or node.membership()
+
+
+def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
+    """The entries are durable."""
+    durable = node.durable
+    durable.log, durable.log_line = log, cluster.line
+    segment, last = log
+    held = node.held
+    while (had := held.get(segment.term, 0)) < last:
+        held[segment.term] = last
+        if segment.term != node.term:
+            node.held_in_time.setdefault(segment.term, had)
+        if had:
+            return
+        segment, last = segment.parent, segment.start - 1
+
+
+# ---- snapshots
+
+
+def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
+    """A snapshot covers committed entries. It replaces a log that does not have its last entry."""
+    covered = committed_log(cluster, node, fact.index, fact.term)
+    is_kept = node.log.has_prefix(covered)
+    if not is_kept:
+        node.durable.replace(covered)
+        node.log, node.log_line = covered, cluster.line
+    if fact.index > node.commit:
+        cluster.commit(node, fact.index, cluster.highest_term)
+    if fact.voters is not None and (not is_kept or fact.index > (node.applied or 0)):
+        node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
+    node.base = max(node.base, fact.index)
+    if fact.restored:
+        node.applied, node.applied_line = fact.index, cluster.line
+    elif fact.restored is None:
+        node.snapshots = [*(each for each in node.snapshots if each > (node.applied or 0)), fact.index]
+    update_members(cluster, node)
+    if not cluster.defers_writes:
+        store(cluster, node, node.log)
+    elif fact.write is not None:
+        node.unstored_logs.append((fact.write, node.log))
+    forget_compacted(cluster, fact.index)
+
+
+def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
+    """The log that a snapshot stands for. Raises Premature if it is not known, or not known to be committed."""
+    if index <= cluster.committed.last:
+        log = cluster.committed.at(index)
+        if log.last_term() not in (None, term):
+            reason = f"it has a snapshot of entry {index} of term {term}, but that of term {log.last_term()} is committed"
+            raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.last_committed(),))
+        return log
+    segment = cluster.segments.get(term)
+    if segment is None or not segment.start <= index <= segment.last:
+        needs = f"an append of entry {index} of term {term}"
+        advice = "a node or its hook for append is probably missing, or the trace does not begin with the cluster's first start"
+        raise Premature(needs, lambda _: CannotBeJudged(f"expected {needs} before the snapshot of node {node.id}: {advice}"))
+    quorums.require_chosen(cluster, node, Log(segment, index))
+    return Log(segment, index)
+
+
+def first_snapshot(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
+    """The log of the snapshot with which a node starts for the first time. It may be from before the trace."""
+    if cluster.snapshot_before is None and not cluster.segments:
+        cluster.snapshot_before = cluster.stored_before(node.id, index)
+        cluster.snapshot_before.segment.learn_term(index, term)
+    if cluster.snapshot_before is not None and index < cluster.snapshot_before.last:
+        raise _different_beginnings(node)
+    return committed_log(cluster, node, index, term)
+
+
+def _different_beginnings(node: FactServer) -> CannotBeJudged:
+    return CannotBeJudged(
+        f"base: expected node {node.id} to begin with the same snapshot as the others, or with nothing: "
+        "the trace must begin with the cluster's first start"
+    )
+
+
+def forget_compacted(cluster: FactCluster, through: int) -> None:
+    """Forget the payloads up to a snapshot, except those in the logs of other nodes."""
+    kept = [range(each.base + 1, min(each.log.last, through) + 1) for each in cluster.nodes.values()]
+    if through - cluster.forgotten_through < max(_FORGET_EVERY, *(len(each) // 2 for each in kept)):
+        return
+    cluster.forgotten_through = through
+    for segment in cluster.segments.values():
+        if segment.start <= through:
+            segment.forget_payloads(through, [each for each in kept if each])
+
+
+def forget_lost(cluster: FactCluster, node: FactServer) -> None:
+    """A leader that has crashed may write other entries in the same term, if it has lost them and no other node has them."""
+    segment = node.log.segment
+    if not cluster.defers_writes or segment.term is None or not rules.has_led(cluster, node, segment.term):
+        return
+    others = (common_prefix(each.log, node.log) for each in cluster.nodes.values() if each is not node)
+    last = max(*others, *(each.held.get(segment.term, 0) for each in cluster.nodes.values()), 0)
+    if last < segment.start:
+        del cluster.segments[segment.term]
+        segment.parent.children[segment.start, segment.term].remove(segment)
+    elif last < segment.last:
+        segment.shorten(last)

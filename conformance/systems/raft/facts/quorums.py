@@ -1,0 +1,166 @@
+"""The majorities behind elections and commits: by what the nodes have stored, or by the responses if messages are printed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable
+
+from kubeproof.conformance.systems.raft.facts.cluster import (
+    RECEIVED_ACKNOWLEDGEMENTS,
+    RECEIVED_VOTES,
+    FactCluster,
+    FactServer,
+    Premature,
+)
+from kubeproof.conformance.systems.raft.facts.lines import Config, Vote
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, is_quorum
+from kubeproof.conformance.systems.raft.trace import safety
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+
+
+def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
+    """A quorum has voted for the node. Raises Premature."""
+    options = [node.members, node.membership()] if Config in cluster.hooks else [node.members]
+    has_messages = RECEIVED_VOTES in cluster.hooks
+    if options[0] == NOBODY or not (has_messages or Vote in cluster.hooks):
+        return
+    cluster.checked.add(ELECTION_QUORUM.id)
+    if has_messages:
+        votes = {voter: Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()}
+    else:
+        cast = {voter: cluster.votes.get((term, voter)) for voter in cluster.nodes}
+        votes = {voter: vote[1] for voter, vote in cast.items() if vote is not None and vote[0] == node.id}
+    voters = {node.id, *votes}
+    if any(is_quorum(voters, each) for each in options):
+        return
+    if not has_messages:
+        unsure = {
+            other.id for other in cluster.nodes.values() if cast[other.id] is None and _may_have_voted(cluster, other, term)
+        }
+        if any(is_quorum(voters | unsure, each) for each in options):
+            cluster.assumptions += 1
+            return
+
+    def violation() -> Violation:
+        return safety.too_few_votes(node, node.members, tuple(sorted(voters)), votes.values())
+
+    needs = f"the votes of a majority in term {term}"
+    raise Premature(needs, lambda incomplete: _blame(cluster, node, options, voters, incomplete, needs) or violation())
+
+
+def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
+    """One deferred write may take a node through a term, with its vote, and into the next."""
+    return term in node.unnamed_votes or (cluster.defers_writes and node.durable.term > term)
+
+
+def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
+    """A leader moves the commit index of the cluster. Returns whether it has done so in its own term; raises Premature."""
+    term, segment = node.term, node.log.segment
+    if segment.term != term or index < segment.start:
+        # It may print late what it has learnt from an earlier leader.
+        if _is_chosen(cluster, node, node.log.at(index), in_time=True):
+            return False
+        raise Premature(f"the commit of entry {index}", lambda _: _older_term(cluster, node, index))
+    if RECEIVED_ACKNOWLEDGEMENTS in cluster.hooks:
+        holders = {peer for peer, (matched, _) in node.matched.items() if matched >= index}
+    else:
+        holders = {other.id for other in cluster.nodes.values() if other.held.get(term, 0) >= index}
+    holders.add(node.id)
+    voters, outgoing = node.members
+    if outgoing or 2 * len(holders.intersection(voters)) <= len(voters):
+        options = [each for each in (node.members, *cluster.memberships_of(node, index - 1)) if each != NOBODY]
+        if not options:
+            return True
+        if not any(is_quorum(holders, each) for each in options):
+            raise _too_few_holders(cluster, node, node.log.at(index), options, holders)
+    cluster.checked.add(COMMIT_QUORUM.id)
+    return True
+
+
+def require_chosen(cluster: FactCluster, node: FactServer, log: Log) -> None:
+    """The node takes a log for committed, of which no leader has said so. A quorum has stored it. Raises Premature."""
+    if cluster.is_bootstrap(log):
+        cluster.assumptions += 1
+    elif not _is_chosen(cluster, node, log, in_time=False):
+        raise _too_few_holders(cluster, node, log, _options(cluster, node), _holders(cluster, log, in_time=False))
+
+
+def is_chosen(cluster: FactCluster, node: FactServer, log: Log) -> bool:
+    """Whether a leader can have committed the log."""
+    return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, node, log, in_time=False)
+
+
+def _is_chosen(cluster: FactCluster, node: FactServer, log: Log, *, in_time: bool) -> bool:
+    """Whether a quorum has stored the last entry, or the first of a later term behind it: `in_time` in that entry's term."""
+    if is_quorum(_holders(cluster, log, in_time=in_time), node.members):
+        cluster.checked.add(COMMIT_QUORUM.id)
+        return True
+    options = _options(cluster, node)
+    firsts = (Log(each, each.start) for each in cluster.segments.values() if each.start > log.last)
+    for witness in (log, *(each for each in firsts if each.has_prefix(log))):
+        holders = _holders(cluster, witness, in_time=in_time)
+        if any(is_quorum(holders, each) for each in options):
+            return True
+    return not options
+
+
+def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
+    """The nodes that have stored the last entry of a log. Its leader counts itself before its write has finished."""
+    term, index = log.segment.term, log.last
+    holders = {
+        each.id
+        for each in cluster.nodes.values()
+        if each.held.get(term, 0) >= index and not (in_time and each.held_in_time.get(term, index) < index)
+    }
+    reign = cluster.reigns.get(term or 0)
+    return holders if reign is None else holders | {reign.leader}
+
+
+def _options(cluster: FactCluster, node: FactServer) -> list[Membership]:
+    """A follower's own membership may be older or newer than that by which its leader has counted."""
+    nodes = (node, *cluster.nodes.values())
+    found = (each for other in nodes for each in (other.members, *cluster.memberships_of(other, other.log.last)))
+    return [each for each in dict.fromkeys(found) if each != NOBODY]
+
+
+def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Violation:
+    reign = cluster.reigns.get(node.term)
+    return safety.older_term_counted(node, index, (reign and reign.evidence(), node.last_commit()))
+
+
+def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]) -> Premature:
+    def violation() -> Violation:
+        members = options[0]
+        others = (cluster.nodes[each] for each in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
+        shown = safety.acknowledgements(node) or [each.last_append() for each in others]
+        return safety.too_few_holders(node, members, log.last, holders, shown)
+
+    needs = f"entry {log.last} on a majority"
+    return Premature(needs, lambda incomplete: _blame(cluster, node, options, holders, incomplete, needs) or violation())
+
+
+def _blame(
+    cluster: FactCluster, node: FactServer, options: Iterable[Membership], have: set[str], incomplete: Container[str], needs: str
+) -> CannotBeJudged | None:
+    """What the trace lacks, if that may be why the nodes are no quorum."""
+    causes: tuple[tuple[Callable[[str], bool], str], ...] = (
+        (lambda each: each not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
+        (lambda each: each in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
+        (
+            lambda each: each in cluster.nodes and not cluster.nodes[each].held and not cluster.nodes[each].durable.term,
+            "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing",
+        ),
+    )
+    for is_cause, advice in causes:
+        for members in options:
+            lacking = sorted(each for each in {*members.voters, *members.outgoing} - have if is_cause(each))
+            if is_quorum({*have, *lacking}, members):
+                return CannotBeJudged(f"expected {needs}, but node {lacking[0]} {advice}")
+    change = node.log.last_change()
+    if change and Config not in cluster.hooks and node.log.at(change) not in cluster.declared:
+        return CannotBeJudged(
+            f"expected {needs}, but no fact shows the membership after entry {change}: the hook for config is probably missing"
+        )
+    return None

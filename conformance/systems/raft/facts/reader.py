@@ -1,0 +1,63 @@
+"""Reads facts from between the other lines of a log."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import chain, islice
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import leading_object
+from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version
+
+LOOK_AHEAD = 10_000
+"""So many facts at the beginning of a file show which of the optional hooks are connected."""
+
+
+class FactReader(LineDecoder[Fact]):
+    """One file's facts with their lines. `hooks` has the kinds of fact, and of message, that the first of them show."""
+
+    def __init__(self, path: str, blocks: Iterator[bytes], limits: Limits) -> None:
+        super().__init__(path, Fact)
+        self.versions: set[tuple[bool, float | None]] = set()
+        self.remark = ""
+        self._error: InvalidInput | None = None
+        rest = chain.from_iterable(self._numbered(blocks, limits))
+        ahead = list(islice(rest, LOOK_AHEAD))
+        self.hooks: set[object] = {type(fact) for _, fact in ahead}
+        self.hooks |= {(type(fact), fact.message.type) for _, fact in ahead if isinstance(fact, Send | Receive)}
+        self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._end())
+
+    def _numbered(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[list[tuple[int, Fact]]]:
+        try:
+            for block in blocks:
+                limits.check()
+                for first, facts in self.decode(block):
+                    yield [each for each in enumerate(facts, first) if each[1] is not None]  # type: ignore[misc]
+        except Incomplete as end:
+            self.remark = str(end)
+        except InvalidInput as error:  # the facts before it are judged first
+            self._error = error
+
+    def _end(self) -> Iterator[tuple[int, Fact]]:
+        if self._error is not None:
+            raise self._error
+        yield from ()
+
+    def decode_line(self, line: bytes, number: int) -> Fact | None:
+        """Decode a fact. The version line is noted, and other lines are passed over unless they are a damaged fact."""
+        if b'"fact"' not in line and b'"raft-facts"' not in line and not line.startswith(b'{"node"'):
+            return None
+        try:
+            return super().decode_line(line, number)
+        except InvalidInput:
+            record, text = leading_object(line)
+            if record is None:
+                raise
+        if record.get("kubeproof") == "raft-facts":
+            version = LineDecoder[Version](self.name, Version).decode_line(text, number)
+            assert version is not None
+            self.versions.add((version.ordered, version.clock_skew))
+        return super().decode_line(text, number) if "fact" in record else None

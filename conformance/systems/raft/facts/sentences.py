@@ -1,0 +1,50 @@
+"""Facts as sentences."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.raft.facts import lines
+from kubeproof.conformance.systems.raft.facts.cluster import membership
+from kubeproof.conformance.systems.raft.facts.steps import as_in_a_run
+from kubeproof.conformance.systems.raft.paper.durable import with_vote
+from kubeproof.conformance.systems.raft.paper.sentences import received, sent
+from kubeproof.conformance.systems.raft.trace.node import shown
+
+
+def fact_sentence(fact: lines.Fact, *, has_run: bool) -> str:
+    """Who does what. `has_run` says whether the node has started before."""
+    if isinstance(fact, lines.Start):
+        last, vote = fact.base + len(fact.entries or ()), with_vote(lines.voted_for(fact.vote))
+        log = f"the entries up to {last}" if last else "no entries"
+        return f"node {fact.node} {'restarts' if has_run else 'starts'} in term {fact.term} {vote}, and has {log}"
+    return f"node {fact.node} {_deed(fact)}"
+
+
+def _deed(fact: lines.Fact) -> str:
+    match fact:
+        case lines.Term():
+            return f"enters term {fact.term}"
+        case lines.Vote():
+            return f"votes for node {fact.vote} in term {fact.term}" if fact.vote else f"has no vote in term {fact.term}"
+        case lines.Role():
+            return f"becomes {fact.role}" + ("" if fact.term is None else f" of term {fact.term}")
+        case lines.Append(entries=[only]):
+            return f"appends entry {fact.index} of term {only.term}"
+        case lines.Append(entries=[_, *others]):
+            return f"appends the entries {fact.index} to {fact.index + len(others)}"
+        case lines.Append():
+            return f"removes its entries from {fact.index} on"
+        case lines.Commit():
+            return f"commits the entries up to {fact.index}"
+        case lines.Apply():
+            return f"applies entry {fact.index}"
+        case lines.Snapshot():
+            return f"has a snapshot of entry {fact.index} of term {fact.term}"
+        case lines.Config():
+            return f"takes the voters {shown(*membership(fact.voters, fact.outgoing))}"
+        case lines.Send():
+            return sent(as_in_a_run(fact.message))
+        case lines.Receive():
+            return received(as_in_a_run(fact.message))
+        case lines.Panic():
+            return "panics"
+    return "has stored what it has written"

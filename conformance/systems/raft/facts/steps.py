@@ -1,0 +1,338 @@
+"""What each fact demands, and what it changes. A step that raises Premature has changed nothing that matters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Mapping
+from typing import Any, cast
+
+from kubeproof.conformance.systems.raft.facts import lines, logs, quorums
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
+from kubeproof.conformance.systems.raft.paper import messages, rules
+from kubeproof.conformance.systems.raft.trace import safety
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
+from kubeproof.conformance.systems.raft.trace.raft_events import Message, MessageType
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+
+
+def take(cluster: FactCluster, fact: lines.Fact) -> None:
+    """Judge a fact. Raises Violation, CannotBeJudged or Premature."""
+    if isinstance(fact, lines.Start):
+        _start(cluster, fact)
+        return
+    node = cluster.nodes.get(str(fact.node))
+    if node is None or not (node.up or isinstance(fact, lines.Crash | lines.Panic)):
+        when = "" if node is None else "after its crash and "
+        raise CannotBeJudged(
+            f"node: expected a start of node {fact.node} {when}before this fact: "
+            "the hook for start is probably missing, or the lines are out of order"
+        )
+    STEPS[type(fact)](cluster, node, fact)
+
+
+# ---- starting and stopping
+
+
+def _start(cluster: FactCluster, fact: lines.Start) -> None:
+    name = str(fact.node)
+    if not name:
+        raise CannotBeJudged("node: expected an id, got none")
+    is_first = name not in cluster.nodes
+    node = FactServer(name, cluster.empty) if is_first else cluster.nodes[name]
+    node.up = False
+    log = _stored_log(cluster, node, fact, is_first=is_first)
+    if not is_first:
+        cluster.checked.add(DURABLE_STATE.id)
+        node.durable.require_vote(fact.term, _stored_vote(node, fact))
+        if not log.has_prefix(node.durable.log):
+            raise node.durable.lost_entries(common_prefix(log, node.durable.log))
+    if fact.commit > log.last:
+        raise Violation(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
+    known = max(fact.commit, fact.base, min(fact.applied, log.last))
+    if known > cluster.committed.last and not is_first:
+        quorums.require_chosen(cluster, node, log.at(known))
+    if not is_first and not log.has_prefix(node.log):
+        logs.store(cluster, node, log)
+        logs.forget_lost(cluster, node)
+    _begin(cluster, node, fact, log, known)
+    if is_first and not cluster.reigns:
+        cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
+
+
+def _stored_vote(node: FactServer, fact: lines.Start) -> str:
+    if fact.vote == lines.UNNAMED:
+        return node.vote if fact.term == node.term else node.durable.vote if fact.term == node.durable.term else ""
+    return lines.voted_for(fact.vote)
+
+
+def _stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start, *, is_first: bool) -> Log:
+    if not fact.base:
+        base = cluster.empty
+    else:
+        base = (logs.first_snapshot if is_first else logs.committed_log)(cluster, node, fact.base, fact.base_term)
+    return logs.extended(cluster, node, base, fact.entries or (), None)
+
+
+def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known: int) -> None:
+    line, vote = cluster.line, _stored_vote(node, fact)
+    if fact.vote == lines.UNNAMED and not vote:
+        node.unnamed_votes.add(fact.term)
+    cluster.nodes[node.id] = cluster.running[fact.node] = node
+    cluster.highest_term = max(cluster.highest_term, fact.term)
+    node.begin(log, 0)
+    node.term, node.vote, node.base = fact.term, vote, fact.base
+    node.unstored.clear()
+    node.unstored_logs.clear()
+    node.term_line = node.vote_line = node.log_line = node.applied_line = line
+    node.applied = max(fact.applied, fact.base)
+    node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
+    logs.update_members(cluster, node)
+    if known:
+        cluster.commit(node, known, cluster.highest_term)
+    node.commit, node.commit_line = fact.commit, line
+    node.durable.restart(fact.term, vote, [log], line)
+    logs.store(cluster, node, log)
+    if vote:
+        _count_vote(cluster, node, fact.term, vote, Evidence(line, f"node {node.id} starts with its vote for node {vote}"))
+
+
+def _crash(cluster: FactCluster, node: FactServer, _fact: lines.Crash) -> None:
+    node.up = False
+    cluster.running = {name: each for name, each in cluster.running.items() if each is not node}
+
+
+def _panic(_cluster: FactCluster, node: FactServer, fact: lines.Panic) -> None:
+    raise safety.panic(node, fact.reason or "a panic")
+
+
+# ---- terms, votes and roles
+
+
+def _term(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote) -> None:
+    term = fact.term
+    if term < node.term:
+        reason = f"it goes back from term {node.term} to term {term}"
+        raise Violation(MONOTONE_TERM, node.id, reason, evidence=(node.last_term(),))
+    _enter_term(cluster, node, term)
+    if term > node.durable.term:
+        _write(cluster, node, fact, "", f"node {node.id} enters term {term}")
+
+
+def _enter_term(cluster: FactCluster, node: FactServer, term: int) -> None:
+    rules.enter_term(cluster, node, term)
+    cluster.highest_term = max(cluster.highest_term, term)
+
+
+def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
+    candidate = lines.voted_for(fact.vote)
+    if fact.term >= node.term or not candidate:  # another thread may have raised the term while the vote was written
+        _term(cluster, node, fact)
+        rules.vote(cluster, node, candidate)
+    if candidate:
+        cluster.hooks.add(lines.Vote)
+        cluster.expected.setdefault(candidate, cluster.line)
+        _write(cluster, node, fact, candidate, f"node {node.id} votes for node {candidate} in term {fact.term}")
+
+
+def _write(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote, vote: str, what: str) -> None:
+    node.unstored.append((fact.write or 0, fact.term, vote, Evidence(cluster.line, what)))
+    if not cluster.defers_writes:
+        _store_votes(cluster, node, None)
+
+
+def _store_votes(cluster: FactCluster, node: FactServer, through: int | None, *stored: Evidence) -> None:
+    while node.unstored and (through is None or node.unstored[0][0] <= through):
+        _, term, vote, written = node.unstored.popleft()
+        node.durable.keep_vote(term, vote, written, *stored)
+        if vote:
+            _count_vote(cluster, node, term, vote, written)
+
+
+def _count_vote(cluster: FactCluster, node: FactServer, term: int, vote: str, where: Evidence) -> None:
+    cluster.campaigns.add(term)
+    safety.count_vote(cluster, term, node.id, vote, where)
+
+
+def _stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
+    cluster.defers_writes = True
+    if node.unstored:
+        _store_votes(cluster, node, fact.write, Evidence(cluster.line, f"node {node.id} has stored that"))
+    while node.unstored_logs and (fact.write is None or node.unstored_logs[0][0] <= fact.write):
+        _, log = node.unstored_logs.popleft()
+        logs.store(cluster, node, log)
+        node.durable.log = log.at(common_prefix(log, node.log))  # a later write may replace it
+    if fact.write is None:
+        log = node.log if fact.index is None else node.log.at(min(fact.index, node.log.last))
+        if log.last > node.durable.log.last:
+            logs.store(cluster, node, log)
+
+
+def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
+    """A listener may print a role early or late, so only a leader's changes the term."""
+    term = node.term if fact.term is None else fact.term
+    if fact.role != "leader":
+        if term >= node.term:
+            node.role = "StateCandidate" if fact.role == "candidate" else "StateFollower"
+        return
+    if not term:
+        raise CannotBeJudged(f"term: expected node {node.id} to lead a term above 0: the hook for term is probably missing")
+    safety.require_no_other_leader(cluster, node, term)
+    if term < node.term:
+        return
+    if not rules.has_led(cluster, node, term):
+        quorums.require_votes(cluster, node, term)
+    _enter_term(cluster, node, term)
+    rules.lead(cluster, node)
+
+
+def _config(cluster: FactCluster, node: FactServer, fact: lines.Config) -> None:
+    cluster.hooks.add(lines.Config)
+    if (new := membership(fact.voters, fact.outgoing)) != node.membership():
+        node.former = node.membership()
+        node.voters, node.outgoing = new
+    logs.update_members(cluster, node)
+
+
+# ---- committing and applying
+
+
+def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
+    index = fact.index
+    if index <= node.commit:
+        rules.require_commit_not_lower(node, index)
+        return
+    if index > node.log.last:
+        raise _beyond_log(node, index)
+    term = cluster.highest_term
+    if index > cluster.committed.last:
+        if node.role != "StateLeader":
+            quorums.require_chosen(cluster, node, node.log.at(index))
+        elif quorums.require_counted(cluster, node, index):
+            term = node.term
+        cluster.checked.add(MONOTONE_COMMIT.id)
+    elif node.matched and node.role == "StateLeader" and index >= node.log.segment.start:
+        quorums.require_counted(cluster, node, index)  # a follower's commit has come first, but responses need no order
+    rules.commit(cluster, node, index, term)
+
+
+def _beyond_log(node: FactServer, index: int) -> CannotBeJudged:
+    return CannotBeJudged(
+        f"index: expected at most {node.log.last}, the last entry of node {node.id}, got {index}: "
+        "a hook for append or snapshot is probably missing, or its lines are out of order"
+    )
+
+
+def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
+    index, log = fact.index, node.log
+    if index > node.commit:
+        _apply_beyond_commit(cluster, node, index)
+    if index - 1 != node.applied or node.snapshots:
+        rules.require_next(node, index)
+    segment = log.segment
+    if index < segment.start or fact.term != segment.term or not segment.fits(index, fact.data):
+        segment = safety.require_own_entry(node, index, fact.term, fact.data, node.last_append()).segment
+    node.applied, node.applied_line = index, cluster.line
+    # A node that applies its log once more may have a later membership already.
+    if index in segment.changes and index > node.changed_through and Log(segment, index) not in cluster.declared:
+        node.changed_through = index
+        rules.require_agreement(cluster, node, Log(segment, index))
+
+
+def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> None:
+    """Without a hook for the commit index, to apply an entry is to commit it."""
+    if index > node.log.last:
+        raise _beyond_log(node, index)
+    term = cluster.highest_term
+    if index > cluster.committed.last:
+        log = node.log.at(index)
+        if lines.Commit in cluster.hooks and not cluster.is_bootstrap(log):
+            if cluster.has_real_order and quorums.is_chosen(cluster, node, log):
+                raise CannotBeJudged(
+                    f"index: expected a commit of entry {index} before node {node.id} applies it: "
+                    "the hook for commit probably prints too late, or the lines are out of order"
+                )
+            raise safety.applied_too_early(node, index, node.last_append())
+        quorums.require_chosen(cluster, node, log)
+    commit = node.commit, node.commit_line
+    rules.commit(cluster, node, index, term)
+    if lines.Commit in cluster.hooks:  # its next commit may be an older one
+        node.commit, node.commit_line = commit
+
+
+# ---- messages
+
+
+def as_in_a_run(message: lines.Message) -> Message:
+    """The message with its ids as text."""
+    return Message(
+        type=cast(MessageType, message.type),
+        from_=str(message.from_),
+        to=str(message.to),
+        term=message.term,
+        index=message.index,
+        log_term=message.log_term,
+        reject=message.reject,
+    )
+
+
+def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
+    if fact.message.type not in messages.JUDGED:
+        return
+    message = as_in_a_run(fact.message)
+    if message.type in messages.FROM_LEADER and lines.Role in cluster.hooks:
+        messages.require_leader(cluster, node, message)
+    if (
+        message.type == "MsgVoteResp"
+        and not message.reject
+        and (lines.Receive, "MsgVote") not in cluster.hooks
+        and not node.requests
+        and message.to != node.id
+    ):
+        raise CannotBeJudged("expected a receive of MsgVote before its response: the hook for receive is probably missing")
+    if (
+        message.type == "MsgAppResp"
+        and not message.reject
+        and lines.Append not in cluster.hooks
+        and message.index > node.log.last
+    ):
+        raise _beyond_log(node, message.index)
+    messages.send(cluster, node, message)
+
+
+def _receive(cluster: FactCluster, node: FactServer, fact: lines.Receive) -> None:
+    if fact.message.type not in messages.JUDGED:
+        return
+    message = as_in_a_run(fact.message)
+    sender = cluster.nodes.get(message.from_)
+    if sender is None or not messages.was_sent(sender, message):
+        needs = f"a send of this {message.type} by node {message.from_}"
+
+        def explain(incomplete: Container[str]) -> Violation | CannotBeJudged:
+            if sender is None or sender.id in incomplete:
+                return CannotBeJudged(
+                    f"expected {needs}, whose facts are missing: give the whole files of all nodes, with --merge"
+                )
+            if (lines.Send, message.type) not in cluster.hooks:
+                return CannotBeJudged(f"expected {needs}: the hook for send is probably missing")
+            return messages.never_sent(node, message)
+
+        raise Premature(needs, explain)
+    messages.receive(cluster, node, sender, message)
+
+
+STEPS: Mapping[type, Callable[[FactCluster, FactServer, Any], None]] = {
+    lines.Start: lambda cluster, _, fact: _start(cluster, fact),
+    lines.Term: _term,
+    lines.Vote: _vote,
+    lines.Role: _role,
+    lines.Append: logs.append,
+    lines.Stored: _stored,
+    lines.Commit: _commit,
+    lines.Apply: _apply,
+    lines.Snapshot: logs.snapshot,
+    lines.Config: _config,
+    lines.Crash: _crash,
+    lines.Panic: _panic,
+    lines.Send: _send,
+    lines.Receive: _receive,
+}

@@ -1,0 +1,175 @@
+"""What the paper demands of the messages between nodes, whatever else a library puts into them.
+
+A thread may send a message after its node has moved on, so a message is judged by its own term.
+"""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.raft.paper import rules
+from kubeproof.conformance.systems.raft.paper.cluster import PaperCluster, Server
+from kubeproof.conformance.systems.raft.paper.durable import Promise
+from kubeproof.conformance.systems.raft.trace import safety
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.properties import (
+    DURABLE_STATE,
+    LEADER_ONLY,
+    LOG_MATCHING,
+    MESSAGE_ORIGIN,
+    VOTE_UP_TO_DATE,
+)
+from kubeproof.conformance.systems.raft.trace.raft_events import Message
+from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
+
+FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
+RESPONSES = frozenset({"MsgVoteResp", "MsgAppResp"})
+JUDGED = FROM_LEADER | RESPONSES | {"MsgVote"}
+
+
+def send(cluster: PaperCluster, node: Server, message: Message) -> None:
+    """A message of a judged type is sent, or queued to be sent."""
+    kind, vote, log, index = message.type, "", cluster.empty, 0
+    if message.from_ != node.id:
+        raise Violation(MESSAGE_ORIGIN, node.id, f"it sends in the name of node {message.from_}")
+    if kind == "MsgVote":
+        _request_vote(cluster, node, message)
+    elif kind == "MsgVoteResp" and not message.reject:
+        _grant_vote(cluster, node, message)
+        vote = message.to
+    elif kind == "MsgAppResp" and not message.reject:
+        log, index = _acknowledge(cluster, node, message), message.index
+    key = kind, message.to, message.term, message.reject
+    earlier = node.durable.promises.get(key)
+    if earlier is None or index > earlier.index:
+        node.durable.promises[key] = Promise(index, cluster.line, vote, log)
+
+
+def require_leader(cluster: PaperCluster, node: Server, message: Message) -> None:
+    """Only the node that was elected in a term sends entries, heartbeats and snapshots of that term."""
+    cluster.checked.add(LEADER_ONLY.id)
+    if not rules.has_led(cluster, node, message.term):
+        reign = cluster.reigns.get(message.term)
+        reason = f"it sends a {message.type} of term {message.term}, in which it was not elected"
+        raise Violation(LEADER_ONLY, node.id, reason, evidence=(reign and reign.evidence(),))
+
+
+def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
+    cluster.campaigns.add(message.term)
+    if message.term != node.term or node.role != "StateCandidate":
+        return
+    told = message.log_term, message.index
+    if node.settle(lambda log: log.last == message.index and log.last_term() in (None, message.log_term)):
+        node.log.segment.learn_term(message.index, message.log_term)
+    elif all(told > (log.last_term() or 0, log.last) for log in node.logs()):
+        reason = "it requests votes with a last entry that it does not have"
+        own, seen = f"{node.log.last_term()}/{node.log.last}", f"{message.log_term}/{message.index}"
+        raise Violation(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", own, seen)
+
+
+def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
+    if message.term == node.term:
+        rules.vote(cluster, node, message.to)
+    if message.to == node.id:
+        return
+    request = node.requests.get((message.to, message.term))
+    if request is None:
+        reason = f"it grants node {message.to} a vote in term {message.term} without having received its request"
+        raise Violation(MESSAGE_ORIGIN, node.id, reason)
+    last_term, last_index, asked, was_up_to_date = request
+    cluster.checked.add(VOTE_UP_TO_DATE.id)
+    if not was_up_to_date and not node.settle(lambda log: safety.is_up_to_date(last_term, last_index, log)):
+        raise safety.behind(node, last_term, last_index, asked)
+
+
+def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
+    """An acknowledgement says that the log up to its index is the leader's. Returns the entries that it promises."""
+    index, term = message.index, message.term
+    reign = cluster.reigns.get(term)
+
+    def is_leaders(log: Log) -> bool:
+        if index > log.last:
+            return False
+        if reign is not None and index <= reign.elected.last:
+            return log.at(index) == reign.elected.at(index)
+        return reign is None or (log.at(index).last_term() or 0) >= term
+
+    if term < node.term:  # a later leader may have replaced the entries since
+        return node.log.at(index) if reign is not None and all(map(is_leaders, node.logs())) else cluster.empty
+    cluster.checked.add(LOG_MATCHING.id)
+    if not node.settle(is_leaders):
+        if index > max(log.last for log in node.logs()):
+            reason = f"it acknowledges the entries up to {index}, but has only those up to {node.log.last}"
+        else:
+            reason = f"it acknowledges entry {index}, but has another one there than the leader of term {term}"
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(reign and reign.evidence(),))
+    return node.log.at(index)
+
+
+def was_sent(sender: Server, message: Message) -> bool:
+    """Whether the node has sent a message of this type to this receiver in this term, which acknowledges as much."""
+    key, index = (message.type, message.to, message.term, message.reject), _acknowledged(message)
+    return any(
+        each is not None and index <= each.index for each in (sender.durable.promises.get(key), sender.durable.past.get(key))
+    )
+
+
+def never_sent(node: Server, message: Message) -> Violation:
+    """The violation of a message that is received although it was not sent."""
+    return Violation(MESSAGE_ORIGIN, node.id, f"it receives a {message.type} that node {message.from_} has not sent")
+
+
+def _acknowledged(message: Message) -> int:
+    return message.index if message.type == "MsgAppResp" and not message.reject else 0
+
+
+def receive(cluster: PaperCluster, node: Server, sender: Server, message: Message) -> None:
+    """A message of a judged type arrives that was sent."""
+    cluster.checked.add(MESSAGE_ORIGIN.id)
+    if message.to != node.id:
+        raise Violation(MESSAGE_ORIGIN, node.id, f"it receives a message for node {message.to}")
+    if message.type == "MsgVote":
+        asked = Evidence(cluster.line, f"node {node.id} receives the request of node {sender.id}")
+        is_up_to_date = any(safety.is_up_to_date(message.log_term, message.index, log) for log in node.logs())
+        earlier = node.requests.get((sender.id, message.term))
+        if earlier is None or not earlier[3]:
+            node.requests[sender.id, message.term] = message.log_term, message.index, asked, is_up_to_date
+    if message.type not in RESPONSES:
+        return
+    _bind(cluster, sender, message)
+    if message.reject:
+        return
+    if message.type == "MsgVoteResp":
+        shown = Evidence(cluster.line, f"node {node.id} receives the vote of node {sender.id} in term {message.term}")
+        safety.count_vote(cluster, message.term, sender.id, node.id, shown)
+        if message.term == node.term:
+            node.votes.setdefault(sender.id, cluster.line)
+    elif message.term == node.term and message.index > node.matched.get(sender.id, (0, 0))[0]:
+        node.matched[sender.id] = message.index, cluster.line
+
+
+def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
+    """A response that arrives proves that what it promises was stored."""
+    durable, term, index = sender.durable, response.term, _acknowledged(response)
+    key = response.type, response.to, term, response.reject
+    promise, past = durable.promises.get(key), durable.past.get(key)
+    if past is not None and index <= past.kept:
+        return
+    if promise is not None and index <= promise.index:
+        if term > durable.term or promise.vote:
+            arrives = Evidence(cluster.line, f"node {response.to} receives this response")
+            durable.keep_vote(term, promise.vote, _sent(sender, response, promise.line, promise.index), arrives)
+        durable.keep_log(promise.log.at(min(index, promise.log.last)), cluster.line)
+    elif past is not None:
+        evidence = (
+            _sent(sender, response, past.line, past.index),
+            Evidence(past.restart, f"node {sender.id} restarts without that"),
+        )
+        reason = "it has responded before its write, and lost the write in a restart"
+        raise Violation(DURABLE_STATE, sender.id, reason, evidence=evidence)
+
+
+def _sent(sender: Server, response: Message, line: int, index: int) -> Evidence:
+    if response.reject:
+        what = f"rejects a request of node {response.to}"
+    else:
+        what = f"votes for node {response.to}" if response.type == "MsgVoteResp" else f"acknowledges the entries up to {index}"
+    return Evidence(line, f"node {sender.id} {what} in term {response.term}")

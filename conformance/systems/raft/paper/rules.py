@@ -1,0 +1,121 @@
+"""The steps of a node that Runs and facts show alike: it enters a term, votes, leads, commits and applies."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
+from kubeproof.conformance.systems.raft.trace import safety
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.properties import (
+    CONFIG_CHANGE,
+    ELECTION_SAFETY,
+    LEADER_COMPLETENESS,
+    MONOTONE_COMMIT,
+    MONOTONE_TERM,
+    NO_PANIC,
+    ONE_CHANGE_AT_A_TIME,
+    ONE_VOTE_PER_TERM,
+    STATE_MACHINE_SAFETY,
+)
+from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
+
+
+def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
+    """A term may rise by any amount. That ends a campaign or a leadership."""
+    if term != node.term:
+        safety.require_term_not_older(node, term, node.last_term())
+        node.become("StateFollower", term)
+        node.term_line = cluster.line
+        cluster.checked.add(MONOTONE_TERM.id)
+
+
+def vote(cluster: PaperCluster, node: Server, candidate: str) -> None:
+    """The node's vote in its term is this one; it is empty if there is none."""
+    safety.require_no_other_vote(node, candidate)
+    if candidate != node.vote:
+        node.vote, node.vote_line = candidate, cluster.line
+        cluster.campaigns.add(node.term)
+        cluster.checked.update((ONE_VOTE_PER_TERM.id, NO_PANIC.id))
+
+
+def has_led(cluster: PaperCluster, node: Server, term: int) -> bool:
+    """Whether the node was elected in a term. It may go on leading it after a restart, as in openraft."""
+    reign = cluster.reigns.get(term)
+    return reign is not None and reign.leader == node.id
+
+
+def lead(cluster: PaperCluster, node: Server) -> None:
+    """The node, whose votes suffice, leads its term."""
+    if has_led(cluster, node, node.term):
+        node.role, cluster.reigns[node.term].log = "StateLeader", node.log
+    else:
+        matched = node.matched
+        safety.begin_reign(cluster, node)
+        node.matched = matched
+    cluster.checked.update((ELECTION_SAFETY.id, NO_PANIC.id))
+
+
+def require_commit_not_lower(node: Server, index: int) -> None:
+    """A commit index goes down only by a restart."""
+    if index < node.commit:
+        reason = f"it lowers its commit index from {node.commit} to {index}"
+        raise Violation(MONOTONE_COMMIT, node.id, reason, evidence=(node.last_commit(),))
+
+
+def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
+    """The node knows that its entries up to a higher index are committed, in `term` at the latest."""
+    committed = cluster.committed
+    if index > committed.last or node.log.segment is not committed.segment:
+        cluster.commit(node, index, term)
+        if cluster.reigns:
+            cluster.checked.add(LEADER_COMPLETENESS.id)
+        cluster.checked.add(STATE_MACHINE_SAFETY.id)
+    node.commit, node.commit_line, node.former = index, cluster.line, NOBODY
+
+
+def second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> Violation:
+    """The violation of a leader that appends a membership change before the one at `pending` is committed (Raft thesis, 4.1)."""
+    reason = f"it appends a membership change while that of entry {pending} is not committed"
+    return Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.last_committed()))
+
+
+def require_next(node: Server, index: int) -> None:
+    """An entry is applied once and in order. Those without a command may be passed over, and a snapshot stands for its own."""
+    applied = node.applied
+    if applied is None:
+        return
+    after = {applied, *node.snapshots}
+    before = max((each for each in after if each < index), default=None)
+    if before is None:
+        reason = f"it applies entry {index} to a state machine that has it already"
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
+    if command := _last_command(node.log, before, index - 1):
+        reason = f"it applies entry {index}, but has not applied entry {command}"
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
+    node.snapshots = [each for each in node.snapshots if each > index]
+
+
+def _last_command(log: Log, after: int, through: int) -> int:
+    """The index of the last entry in a range that is known to be meant for the state machine; 0 if there is none."""
+    for index in range(through, after, -1):
+        log = log.at(index)
+        if log.segment.term is None:  # from before the trace
+            break
+        if log.segment.payload(index) not in (None, "") and index not in log.segment.changes:
+            return index
+    return 0
+
+
+def require_agreement(cluster: PaperCluster, node: Server, change: Log) -> None:
+    """Every node has the same membership once it has applied the change that ends this log."""
+    if cluster.is_bootstrap(change):  # all first members are in force from the beginning
+        return
+    own = node.membership()
+    known = cluster.memberships.setdefault(change, own)
+    here = Evidence(cluster.line, f"node {node.id} has applied entry {change.last} and has the voters {shown(*own)}")
+    first = cluster.first_applied.setdefault(change, here)
+    if first is not here:
+        cluster.checked.add(CONFIG_CHANGE.id)
+    if known != own:
+        reason = f"it has the voters {shown(*own)} after the change in entry {change.last}, but another node has {shown(*known)}"
+        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(first,))

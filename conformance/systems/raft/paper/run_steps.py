@@ -1,0 +1,261 @@
+"""What follows from the messages of a Run: the logs that a node may have, the quorums of a leader, and what is committed."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+
+from kubeproof.conformance.systems.raft.paper import rules
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server, is_quorum
+from kubeproof.conformance.systems.raft.trace import replication, safety
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.membership import changed
+from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.properties import (
+    COMMIT_QUORUM,
+    CONFIG_CHANGE,
+    DURABLE_STATE,
+    ELECTION_QUORUM,
+    LEADER_APPEND_ONLY,
+    LOG_MATCHING,
+    MONOTONE_COMMIT,
+    STATE_MACHINE_SAFETY,
+)
+from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChangeArgs, Message
+from kubeproof.conformance.systems.raft.trace.sent_messages import SentMessages
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
+
+_LONGEST_BOOTSTRAP = 10_000
+
+
+class RunServer(Server):
+    """A node of a Run. `taken` has the longest logs that it may have had since its start, of which a crash leaves a part."""
+
+    __slots__ = ("has_loaded", "has_unshown_outgoing", "heard_commit", "heard_term", "starting", "taken")
+
+    def __init__(self, id_: str, log: Log) -> None:
+        super().__init__(id_, log)
+        self.starting = self.has_loaded = self.has_unshown_outgoing = False
+        # The highest term and commit index in the messages that it has received.
+        self.heard_term = self.heard_commit = 0
+        self.taken = [log]
+
+    def note_taken(self, log: Log) -> None:
+        """The node may have had this log."""
+        if not any(each.has_prefix(log) for each in reversed(self.taken)):
+            self.taken = [*(each for each in self.taken if not log.has_prefix(each) and each.has_prefix(self.durable.log)), log]
+
+
+class RunCluster(PaperCluster):
+    """The nodes of a Run, and what they have sent."""
+
+    def __init__(self, *, changes_one_at_a_time: bool) -> None:
+        super().__init__()
+        self.changes_one_at_a_time = changes_one_at_a_time
+        self.nodes: dict[str, RunServer] = {}
+        self.sent = SentMessages()
+        # The number of entries with which the cluster is bootstrapped, and the members that nodes have begun with.
+        self.bootstrap_length = 0
+        self.first_members: set[str] = set()
+
+
+# ---- memberships
+
+
+def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> None:
+    """The node takes another membership: when it appends a change (Raft thesis, section 4.1), or when it applies it."""
+    voters = tuple(sorted(args.voters))
+    is_first = not node.voters or node.starting or cluster.is_bootstrap(node.log)
+    if is_first:
+        cluster.first_members.update(voters)
+    elif not node.snapshots:
+        named = {member for log in (*node.logs(), *node.taken) for _, change in log.changes_after(0) for _, member in change}
+        added = set(voters) - {*node.voters, *cluster.first_members}
+        if unexplained := sorted((added | set(node.voters) - set(voters)) - named):
+            reason = f"it takes the voters {shown(voters)}, but no entry of its log adds or removes node {unexplained[0]}"
+            raise Violation(CONFIG_CHANGE, node.id, reason)
+    node.former = node.membership()
+    node.voters, node.outgoing = voters, tuple(sorted(args.voters_outgoing or ()))
+    node.has_unshown_outgoing = args.voters_outgoing is None
+
+
+def _has_quorum(node: RunServer, nodes: Container[str]) -> bool:
+    """Whether the nodes are a quorum of the membership that is shown, or of that of the last change in the log."""
+    if is_quorum(nodes, node.membership()):
+        return True
+    latest = node.membership()
+    for _, change in node.log.changes_after(node.commit):
+        latest = Membership(changed(latest.voters, change), latest.voters if len(change) > 1 else ())
+    return is_quorum(nodes, latest)
+
+
+# ---- leaders
+
+
+def win(cluster: RunCluster, node: RunServer) -> None:
+    """A node becomes leader. Its own vote needs no message."""
+    safety.require_no_other_leader(cluster, node, node.term)
+    if not rules.has_led(cluster, node, node.term):
+        cluster.checked.add(ELECTION_QUORUM.id)
+        rules.vote(cluster, node, node.id)
+        voters = {node.id, *node.votes}
+        if not _has_quorum(node, voters):
+            votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
+            raise safety.too_few_votes(node, node.membership(), tuple(sorted(voters)), votes)
+        if len(voters) > 1 and not _has_quorum(node, voters - {node.id}):
+            own = Evidence(node.vote_line, f"node {node.id} votes for itself in term {node.term}")
+            node.durable.keep_vote(node.term, node.id, own, Evidence(cluster.line, f"node {node.id} is elected with that vote"))
+    node.other_logs = []
+    rules.lead(cluster, node)
+
+
+def with_announced(node: RunServer) -> Log:
+    """The log of a leader that stops while it appends what it has announced."""
+    log = node.log
+    for _ in (*node.announced, *node.announced_changes):
+        log = log.append(node.term)
+    return log
+
+
+def append_announced(cluster: RunCluster, node: RunServer, last: int | None) -> None:
+    """The leader's log has grown by what it has announced, up to `last` if an event shows that."""
+    announced = len(node.announced) + len(node.announced_changes)
+    if announced or last not in (None, node.log.last):
+        replication.append_announced(cluster, node, node.log.last + announced if last is None else last)
+        node.note_taken(node.log)
+
+
+def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> None:
+    """A leader sends entries of its log, and only a commit index or a snapshot that is committed."""
+    last = replication.last_index(message)
+    if message.type == "MsgApp":
+        if last > node.log.last and node.role == "StateLeader" and message.term == node.term:
+            append_announced(cluster, node, last)
+        log = _source(cluster, node, message)
+        if log is None:
+            raise Violation(LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log")
+        log.at(message.index).segment.learn_term(message.index, message.log_term)
+        replication.require_own_entries(node, log, message)
+    told = message.commit if message.snapshot is None else message.snapshot.index
+    if message.term == node.term:
+        know_commit(cluster, node, told)
+    elif told > cluster.committed.last:
+        reason = f"it tells node {message.to} that entry {told} is committed, which it is not"
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.last_committed(),))
+
+
+def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | None:
+    """The log up to the end of an append. The threads of a deposed leader may read it from what its log has become since."""
+    last = replication.last_index(append)
+    for log in (cluster.leader_log(append.term), *sender.logs(), *sender.taken):
+        if last > log.last or log.at(append.index).last_term() not in (None, append.log_term):
+            continue
+        if not append.entries or log.at(last).last_term() in (None, append.entries[-1].term):
+            return log.at(last)
+    return None
+
+
+# ---- followers
+
+
+def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Message) -> None:
+    """A leader's message arrives. The node may take it now, later, or never."""
+    logs = node.logs()
+    if message.snapshot is not None:
+        index = message.snapshot.index
+        if index > cluster.committed.last:
+            reason = f"it sends a snapshot of entry {index}, which is not committed"
+            raise Violation(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.last_committed(),))
+        node.snapshots.append(index)
+        node.heard_commit = max(node.heard_commit, index)
+        sent, behind = cluster.committed.at(index), logs
+    elif message.type == "MsgApp" and (source := _source(cluster, sender, message) or _lost_source(cluster, message)):
+        previous = source.at(message.index)
+        sent, behind = source, [each for each in logs if each.has_prefix(previous)]
+    else:
+        return
+    changed_logs = [each for each in behind if not each.has_prefix(sent)]
+    if not changed_logs:
+        return
+    if not all(map(sent.has_prefix, changed_logs)):
+        if not sent.has_prefix(node.log.at(node.commit)):
+            return  # no node gives up what it knows to be committed
+        node.durable.replace(sent)
+    node.note_taken(sent)
+    node.log, node.other_logs = sent, [each for each in logs if each != sent]
+
+
+def _lost_source(cluster: RunCluster, append: Message) -> Log | None:
+    """The log up to the end of an append whose entries the sender has lost in a restart since."""
+    log = cluster.leader_log(append.term)
+    if append.index > log.last or append.entry_count is not None:
+        return None
+    log = log.at(append.index)
+    for entry in append.entries:
+        log = log.append(entry.term, entry.payload)
+    return log
+
+
+def show_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
+    """An event shows the length of the log: that of what was received, or of the entries of a bootstrap."""
+    if node.settle(lambda log: log.last == last):
+        return
+    if node.log.last or node.term > 1 or node.heard_term or cluster.bootstrap_length not in (0, last):
+        broken = LEADER_APPEND_ONLY if node.role == "StateLeader" else LOG_MATCHING
+        raise Violation(broken, node.id, "its log is not what the events before give", "state.last_index", node.log.last, last)
+    if last > _LONGEST_BOOTSTRAP:
+        raise CannotBeJudged(f"state.last_index: expected a bootstrap of at most {_LONGEST_BOOTSTRAP} entries, got {last}")
+    cluster.assumptions += 1
+    cluster.bootstrap_length = last
+    node.log = cluster.origin(last)
+    node.note_taken(node.log)
+
+
+# ---- commitment
+
+
+def know_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
+    """An event shows that the node takes its entries up to `index` for committed."""
+    if index <= node.commit:
+        return
+    cluster.checked.add(MONOTONE_COMMIT.id)
+    if index <= node.log.last and cluster.is_bootstrap(node.log.at(index)):
+        rules.commit(cluster, node, index, 0)
+    elif index <= min(node.heard_commit, cluster.committed.last):
+        _learn(cluster, node, index)
+    elif node.role == "StateLeader":
+        _count(cluster, node, index)
+    else:
+        reason = f"it takes entry {index} for committed, although no leader has told it so"
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(node.last_commit(),))
+
+
+def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
+    """The node starts with a commit index, or a snapshot."""
+    if index > max(each.last for each in node.logs()):
+        raise Violation(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
+    if index > cluster.committed.last and not cluster.is_bootstrap(node.log.at(min(index, node.log.last))):
+        reason = f"it starts with commit index {index}, which no leader has reached"
+        raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.last_committed(),))
+    if index > node.commit:
+        _learn(cluster, node, index)
+
+
+def _learn(cluster: RunCluster, node: RunServer, index: int) -> None:
+    committed = cluster.committed.at(min(index, cluster.committed.last))
+    if not node.settle(lambda log: index <= log.last and log.has_prefix(committed)) and index > node.log.last:
+        raise Violation(COMMIT_QUORUM, node.id, f"it commits entry {index}, which it does not have")
+    rules.commit(cluster, node, index, node.term)
+
+
+def _count(cluster: RunCluster, node: RunServer, index: int) -> None:
+    """A leader commits what a quorum has acknowledged. Its own entries need no message, but are stored if they count."""
+    cluster.checked.add(COMMIT_QUORUM.id)
+    others = {peer for peer, (matched, _) in node.matched.items() if matched >= index} - {node.id}
+    holders = others | {node.id}
+    safety.require_entry_of_own_term(node, index, safety.acknowledgements(node))
+    if not _has_quorum(node, holders) and not is_quorum(holders, node.former):
+        raise safety.too_few_holders(node, node.membership(), index, holders, safety.acknowledgements(node))
+    if others and not _has_quorum(node, others) and node.former is NOBODY:
+        node.durable.keep_log(node.log.at(index), cluster.line)
+    rules.commit(cluster, node, index, node.term)

@@ -1,0 +1,370 @@
+"""Judges a Run by the paper's rules.
+
+A Run does not show what a follower does with a message. Where etcd's rules predict that, these keep every log that the paper
+allows until an event shows which one the node has, and judge a commit index when it is shown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from kubeproof.conformance.systems.raft.paper import messages, rules, run_steps
+from kubeproof.conformance.systems.raft.paper.run_steps import RunCluster, RunServer
+from kubeproof.conformance.systems.raft.paper.sentences import event_sentence
+from kubeproof.conformance.systems.raft.trace import raft_events as events
+from kubeproof.conformance.systems.raft.trace import replication, safety
+from kubeproof.conformance.systems.raft.trace.checker import not_started
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.membership import require_ids
+from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.properties import (
+    CONFIG_CHANGE,
+    DURABLE_STATE,
+    LEADER_APPEND_ONLY,
+    LOG_MATCHING,
+    MONOTONE_TERM,
+    ONE_CHANGE_AT_A_TIME,
+    READS_ARE_LINEARIZABLE,
+    STATE_MACHINE_SAFETY,
+    Property,
+)
+from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
+from kubeproof.conformance.systems.raft.trace.shown_state import told
+from kubeproof.conformance.systems.raft.trace.starts import begun_before
+from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
+
+
+class RunChecker:
+    """Give it the events in order with `take`; `options` are those of the Run's header."""
+
+    def __init__(self, options: Mapping[str, Any] | None = None) -> None:
+        self.events = 0
+        self._cluster = RunCluster(changes_one_at_a_time=not (options or {}).get("disable_conf_change_validation", False))
+
+    @property
+    def assumptions(self) -> int:
+        """The number of facts that the source has left out so far."""
+        return self._cluster.assumptions
+
+    def judged(self) -> list[Property]:
+        """The properties that the events so far could have violated."""
+        return self._cluster.judged()
+
+    def not_judged(self) -> dict[str, str]:
+        """The other properties, each with what the trace lacks."""
+        return self._cluster.not_judged()
+
+    def take(self, line: int, event: events.Event) -> None:
+        """Judge the next event, which stands on `line`. Raises Violation or CannotBeJudged, and is of no more use then."""
+        self.events += 1
+        cluster = self._cluster
+        cluster.line = line
+        try:
+            if (handler := _HANDLERS.get(type(event))) is not None:
+                node = cluster.nodes.get(event.actor)
+                if node is None or not node.up:
+                    raise not_started(event.actor)
+                handler(cluster, node, event)
+            elif isinstance(event, events.Start):
+                _start(cluster, event)
+        except Violation as violation:
+            violation.line, violation.event, violation.happened = line, self.events, event_sentence(event)
+            raise
+
+
+# ---- starting
+
+
+def _start(cluster: RunCluster, event: events.Start) -> None:
+    if not event.actor:
+        raise CannotBeJudged("actor: expected the id of a node, got none")
+    before, last = told(event.state, "commit", "start"), told(event.state, "last_index", "start")
+    node = cluster.nodes.get(event.actor)
+    if node is None:
+        node = cluster.nodes[event.actor] = RunServer(event.actor, _first_log(cluster, event.actor, before, last))
+        logs = [node.log]
+    else:
+        cluster.checked.add(DURABLE_STATE.id)
+        logs = _surviving(node, last)
+    node.begin(logs[0], 0)
+    node.other_logs, node.starting, node.snapshots = logs[1:], True, [before]
+    node.applied, node.applied_line = event.args and event.args.applied, cluster.line
+    run_steps.recover_commit(cluster, node, min(before, last))
+
+
+def _first_log(cluster: RunCluster, actor: str, before: int, last: int) -> Log:
+    """A snapshot, or the entries with which a library bootstraps all first members."""
+    snapshot = cluster.stored_before(actor, min(before, last))
+    if last <= before:
+        return snapshot
+    if before or cluster.bootstrap_length not in (0, last):
+        raise begun_before(actor, before, last)
+    cluster.assumptions += 1
+    cluster.bootstrap_length = last
+    return cluster.origin(last)
+
+
+def _surviving(node: RunServer, last: int) -> list[Log]:
+    """The logs of this length that a crash may have left."""
+    if node.announced or node.announced_changes:
+        node.taken.append(run_steps.with_announced(node))
+    had = dict.fromkeys(each.at(last) for each in (*node.logs(), *reversed(node.taken)) if last <= each.last)
+    if not had:
+        raise Violation(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
+    logs = [each for each in had if each.has_prefix(node.durable.log)]
+    if not logs:
+        raise node.durable.lost_entries(min(last, node.durable.log.last - 1))
+    return logs
+
+
+def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
+    """The stored term, vote and commit index are loaded, which ends the start."""
+    term, commit = told(state, "term", "become_follower"), told(state, "commit", "become_follower")
+    assert state is not None
+    durable = node.durable
+    if term > 1 and not node.has_loaded and node.log.last > node.commit:
+        raise begun_before(node.id, node.commit, node.log.last)
+    if state.vote is None:
+        cluster.assumptions += 1
+        promised = (each.vote for key, each in durable.promises.items() if key[2] == term and each.vote)
+        vote = durable.vote if term == durable.term and durable.vote else next(promised, "")
+    else:
+        vote = state.vote
+    durable.require_vote(term, vote)
+    node.term, node.term_line, node.vote, node.vote_line = term, cluster.line, vote, cluster.line
+    run_steps.recover_commit(cluster, node, commit)
+    durable.restart(term, vote, node.logs(), cluster.line)
+    node.starting, node.has_loaded, node.taken = False, True, node.logs()
+
+
+# ---- the state that an event shows
+
+
+def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *, announces: bool = False) -> None:
+    """What an event shows of the state must be possible. The entries of one proposal are appended after all are announced."""
+    last = None if state is None else state.last_index
+    if node.role == "StateLeader" and not (announces and last == node.log.last):
+        run_steps.append_announced(cluster, node, last)
+    if state is None:
+        cluster.assumptions += 1
+        return
+    if state.term is not None and state.term != node.term and not node.starting:
+        _adopt_term(cluster, node, state.term)
+    if last is not None and (last != node.log.last or node.other_logs):
+        run_steps.show_last_index(cluster, node, last)
+    if state.commit is not None and not node.starting:
+        rules.require_commit_not_lower(node, state.commit)
+        run_steps.know_commit(cluster, node, state.commit)
+    if state.vote:
+        rules.vote(cluster, node, state.vote)
+    elif state.vote is not None and not node.starting:
+        safety.require_no_other_vote(node, "")
+    if state.voters is not None and set(state.voters) != set(node.voters):
+        reason = "its configuration is not what the changes that it applied give"
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", shown(node.voters), shown(state.voters))
+    if state.voters_outgoing is not None:
+        node.outgoing = tuple(sorted(state.voters_outgoing))
+    if state.role == "StateLeader":
+        safety.require_leader(cluster, node, "shows the role of a leader", None)
+
+
+def _adopt_term(cluster: RunCluster, node: RunServer, term: int) -> None:
+    """Without an event of its own, a term rises only to that of a received message."""
+    if term > max(node.term, node.heard_term):
+        raise Violation(MONOTONE_TERM, node.id, f"it is in term {term}, of which it has not heard", evidence=(node.last_term(),))
+    rules.enter_term(cluster, node, term)
+
+
+# ---- roles
+
+
+def _become_follower(cluster: RunCluster, node: RunServer, event: events.BecomeFollower) -> None:
+    if node.starting:
+        _load(cluster, node, event.state)
+    else:
+        _leave_role(cluster, node, event.state)
+        rules.enter_term(cluster, node, told(event.state, "term", "become_follower"))
+    _observe(cluster, node, event.state)
+
+
+def _leave_role(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
+    if node.starting:
+        reason = "it campaigns before it has loaded what it stored"
+        raise Violation(DURABLE_STATE, node.id, reason, "action", "become_follower", "a campaign")
+    if node.role == "StateLeader":
+        run_steps.append_announced(cluster, node, None if state is None else state.last_index)
+    node.role = "StateFollower"
+
+
+def _become_pre_candidate(cluster: RunCluster, node: RunServer, event: events.BecomePreCandidate) -> None:
+    _leave_role(cluster, node, event.state)
+    _observe(cluster, node, event.state)
+
+
+def _become_candidate(cluster: RunCluster, node: RunServer, event: events.BecomeCandidate) -> None:
+    _leave_role(cluster, node, event.state)
+    term = node.term + 1 if event.state is None or event.state.term is None else event.state.term
+    safety.require_newer_term(node, term)
+    rules.enter_term(cluster, node, term)
+    node.role = "StateCandidate"
+    cluster.campaigns.add(term)
+    _observe(cluster, node, event.state)
+    rules.vote(cluster, node, node.id)
+
+
+def _become_leader(cluster: RunCluster, node: RunServer, event: events.BecomeLeader) -> None:
+    state = event.state
+    if state is not None and state.term is not None and state.term != node.term:
+        rules.enter_term(cluster, node, state.term)  # the only voter needs no campaign
+    if state is not None and state.last_index is not None:
+        node.settle(lambda log: log.last == state.last_index)
+    run_steps.win(cluster, node)
+    _observe(cluster, node, state)
+
+
+# ---- the log and the membership
+
+
+def _replicate(cluster: RunCluster, node: RunServer, event: events.Replicate) -> None:
+    _observe(cluster, node, event.state, announces=True)
+    args = event.args or events.ReplicateArgs()
+    replication.announce(cluster, node, args.index, args.payload)
+    cluster.checked.add(LEADER_APPEND_ONLY.id)
+
+
+def _change_conf(cluster: RunCluster, node: RunServer, event: events.ChangeConf) -> None:
+    _observe(cluster, node, event.state, announces=True)
+    safety.require_leader(cluster, node, "announces a membership change", None)
+    if cluster.changes_one_at_a_time:
+        cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
+        if (pending := node.log.last_change()) > cluster.committed.last:
+            raise rules.second_change(cluster, node, pending)
+    node.announced_changes.append(tuple((each.type, each.node) for each in event.args.changes))
+
+
+def _apply_conf_change(cluster: RunCluster, node: RunServer, event: events.ApplyConfChange) -> None:
+    require_ids(event.args.voters)
+    state = event.state
+    if state is not None and state.voters == ():  # a snapshot has replaced the membership
+        node.voters = ()
+    _observe(cluster, node, state)
+    run_steps.switch(cluster, node, event.args)
+
+
+def _commit(cluster: RunCluster, node: RunServer, event: events.Commit) -> None:
+    told(event.state, "commit", "commit")
+    _observe(cluster, node, event.state)
+
+
+def _ready(cluster: RunCluster, node: RunServer, event: events.Ready) -> None:
+    _observe(cluster, node, event.state)
+
+
+# ---- messages
+
+
+def _send(cluster: RunCluster, node: RunServer, event: events.Send) -> None:
+    _observe(cluster, node, event.state)
+    message = event.message
+    if message.type not in messages.JUDGED:
+        return
+    if message.type in messages.FROM_LEADER:
+        messages.require_leader(cluster, node, message)
+        run_steps.send_as_leader(cluster, node, message)
+    elif message.term > node.term:
+        _adopt_term(cluster, node, message.term)
+    elif message.to == node.id and message.type == "MsgAppResp" and node.role == "StateLeader" and message.index > node.log.last:
+        run_steps.append_announced(cluster, node, message.index)
+    messages.send(cluster, node, message)
+    cluster.sent.put(fingerprint(message), 1)
+
+
+def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> None:
+    _observe(cluster, node, event.state)
+    message = event.message
+    node.heard_term, node.heard_commit = max(node.heard_term, message.term), max(node.heard_commit, message.commit)
+    if message.type == "MsgReadIndexResp":
+        node.heard_commit = max(node.heard_commit, message.index)
+    if message.type not in messages.JUDGED:
+        return
+    sender = cluster.nodes.get(message.from_)
+    if sender is None:
+        raise CannotBeJudged(
+            f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
+            "expected the events of all nodes, in order"
+        )
+    # A snapshot may be made anew when it leaves.
+    if cluster.sent.get(fingerprint(message)) is None and not (message.type == "MsgSnap" and messages.was_sent(sender, message)):
+        raise messages.never_sent(node, message)
+    messages.receive(cluster, node, sender, message)
+    if message.type in messages.FROM_LEADER and message.term >= node.term:
+        run_steps.offer(cluster, node, sender, message)
+
+
+# ---- the application and the end
+
+
+def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
+    index = event.args.index
+    if not index:
+        raise Violation(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first")
+    if node.role == "StateLeader" and index > node.log.last:
+        run_steps.append_announced(cluster, node, None)
+    try:
+        run_steps.know_commit(cluster, node, index)
+    except Violation as violation:
+        if violation.property == STATE_MACHINE_SAFETY.id:
+            raise
+        raise safety.applied_too_early(node, index, node.last_commit()) from violation
+    rules.require_next(node, index)
+    own = safety.require_own_entry(node, index, event.args.term, event.args.payload)
+    node.applied, node.applied_line = index, cluster.line
+    safety.note_applied(cluster, node, index)
+    change = own.last_change()
+    is_in_force = change and all(each.last_change() == change for each in node.logs())  # a later one may be in force already
+    if is_in_force and own.has_for_certain(change) and not node.has_unshown_outgoing:
+        rules.require_agreement(cluster, node, own.at(change))
+
+
+def _read_request(cluster: RunCluster, node: RunServer, event: events.ReadRequest) -> None:
+    safety.ask_read(cluster, node, event.args.id)
+
+
+def _read_served(cluster: RunCluster, node: RunServer, event: events.ReadServed) -> None:
+    read, index = event.args.id, event.args.index
+    asked = safety.take_read(cluster, read)
+    cluster.checked.add(READS_ARE_LINEARIZABLE.id)
+    if index > cluster.committed.last:
+        reason = f"the read {read} is served as of index {index}, which is not committed"
+        raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.last_committed(),))
+    if index < asked.least:
+        raise safety.stale_read(node, read, asked, index)
+
+
+def _crash(_cluster: RunCluster, node: RunServer, _event: events.Crash) -> None:
+    node.up = False
+
+
+def _panic(_cluster: RunCluster, node: RunServer, event: events.Panic) -> None:
+    raise safety.panic(node, event.args.reason)
+
+
+_HANDLERS: Mapping[type, Callable[[RunCluster, RunServer, Any], None]] = {
+    events.Send: _send,
+    events.Receive: _receive,
+    events.Ready: _ready,
+    events.Commit: _commit,
+    events.Replicate: _replicate,
+    events.ChangeConf: _change_conf,
+    events.ApplyConfChange: _apply_conf_change,
+    events.BecomeFollower: _become_follower,
+    events.BecomePreCandidate: _become_pre_candidate,
+    events.BecomeCandidate: _become_candidate,
+    events.BecomeLeader: _become_leader,
+    events.Crash: _crash,
+    events.Apply: _apply,
+    events.ReadRequest: _read_request,
+    events.ReadServed: _read_served,
+    events.Panic: _panic,
+}

@@ -1,0 +1,57 @@
+"""The events of a Run as sentences."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.raft.paper.durable import with_vote
+from kubeproof.conformance.systems.raft.trace import raft_events as events
+from kubeproof.conformance.systems.raft.trace.node import shown
+
+
+def event_sentence(event: events.Event) -> str:
+    """Who does what."""
+    return f"node {event.actor} {_deed(event, event.state or events.State())}"
+
+
+def _deed(event: events.Event, state: events.State) -> str:
+    match event:
+        case events.Start():
+            return f"starts with the entries up to {state.last_index}"
+        case events.BecomeFollower():
+            return f"is follower in term {state.term}" + ("" if state.vote is None else f" {with_vote(state.vote)}")
+        case events.BecomeCandidate() | events.BecomePreCandidate():
+            return "campaigns" + _in(state.term)
+        case events.BecomeLeader():
+            return "becomes leader" + _in(state.term)
+        case events.Replicate():
+            return "appends an entry"
+        case events.ChangeConf():
+            return "appends a membership change"
+        case events.ApplyConfChange():
+            return f"takes the voters {shown(event.args.voters, event.args.voters_outgoing or ())}"
+        case events.Commit():
+            return f"commits the entries up to {state.commit}"
+        case events.Send():
+            return sent(event.message)
+        case events.Receive():
+            return received(event.message)
+        case events.Apply():
+            return f"applies entry {event.args.index}"
+        case events.ReadServed():
+            return f"serves the read {event.args.id} as of index {event.args.index}"
+        case events.Panic():
+            return "panics"
+    return "hands over what is to be written and sent"
+
+
+def _in(term: int | None) -> str:
+    return "" if term is None else f" in term {term}"
+
+
+def sent(message: events.Message) -> str:
+    """What a node does that sends the message."""
+    return f"sends a {message.type} of term {message.term} to node {message.to}"
+
+
+def received(message: events.Message) -> str:
+    """What a node does that receives the message."""
+    return f"receives a {message.type} of term {message.term} from node {message.from_}"
