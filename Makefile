@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-slow test-fast test-lowest test-newest test-ray check benchmark mutants lock clean
+.PHONY: ci help setup verify adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -49,26 +49,37 @@ FOUR_AT_A_TIME := $(MAKE) --no-print-directory -k -j 4 --output-sync=target
 compiled: setup
 	$(RUN) tests.loaded_commands
 
-test: setup  ## run the tests
-	@$(FOUR_AT_A_TIME) $(PARTS)
+# The files and folders that have a marker.
+marked = $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.mark.$(1) tests | sort))
 
-ci: setup  ## run all checks and tests, as continuous integration does
+LONG_PARTS := $(filter $(addsuffix %,$(call marked,long)),$(PARTS))
+SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
+
+test: setup  ## run the tests that need nothing but this checkout (minutes)
+	@$(FOUR_AT_A_TIME) $(SHORT_PARTS)
+
+test-long: setup  ## run the other tests, with all checks, other versions of Python and the dependencies, and the main job
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) $(PARTS) test-lowest test-ray verify
+	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) test-lowest verify test-ray $(LONG_PARTS)
+
+ci: test  ## run all that continuous integration does
+	@$(MAKE) --no-print-directory test-long
+
+$(LONG_PARTS): adapters
+$(filter-out tests/impl tests/models,$(PARTS)): compiled
 
 # pytest exits with 5 if all tests of a part are marked slow.
 .PHONY: $(PARTS)
-$(PARTS): adapters compiled
+$(PARTS): setup
 	$(RUN) pytest -q $@ || [ $$? = 5 ]
 
 test-slow: setup adapters  ## run more cases of what other tests cover (hours)
 	$(RUN) pytest -q -m slow
 
 # Only files and folders that have the marker are collected: others take time to import, or need the extras.
-MARKED_FAST := $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.mark.fast tests | sort))
-FAST := -m 'fast and not long and not slow' $(MARKED_FAST)
+FAST := -m 'fast and not slow' $(call marked,fast)
 
-test-fast: setup  ## run the quick tests of every package
+test-fast: setup  ## run the quickest tests
 	$(RUN) pytest -q $(FAST)
 
 LOWEST := .venv/lowest
@@ -100,11 +111,10 @@ test-newest: setup  ## run the quick tests on the newest supported Python (NEWES
 test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one on this machine
 	PYTHONPATH=.venv/ray $(RUN) pytest -q tests/conformance/workers/test_cluster.py
 
-check: setup  ## format, lint, types, import rule
+check: setup  ## format, lint, types
 	$(RUN) ruff format --check .
 	$(RUN) ruff check .
-	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks
-	$(RUN) pytest -q tests/test_import_rule.py
+	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks -p tools
 
 benchmark: setup  ## measure speed and memory (benchmarks/README.md)
 	for program in benchmarks/*.py; do echo "$$program"; $(RUN) benchmarks.$$(basename $$program .py) || exit 1; done

@@ -29,6 +29,8 @@ import pytest
 from kubeproof.conformance.nodes import etcd_raft_go
 from tests import commands
 
+pytestmark = pytest.mark.long
+
 ROOT = Path(__file__).parent.parent
 BLOCK = re.compile(r"^```console(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SESSION = re.compile(r"^```console session(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)

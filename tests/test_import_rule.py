@@ -11,8 +11,6 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.fast
-
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.systems")
 """What is imported from these are packages."""

@@ -43,8 +43,6 @@ from kubeproof.impl.election import (
     Verb,
 )
 
-pytestmark = pytest.mark.fast
-
 
 def explored(model: Model) -> Exploration:
     exploration = Exploration(model, Limits())
@@ -180,7 +178,6 @@ def as_far_as_it_matters(state: GlobalState) -> GlobalState:
         (9, {"latency": True, "restart": True, "cancels": 1, "crashes": 1}),
     ],
 )
-@pytest.mark.long
 def test_relative_versions_make_the_same_states_as_real_ones(depth: int, settings: dict[str, Any]) -> None:
     relative = within(election.model(**settings), depth)
     absolute = within(election.model(**settings, writes=60), depth)

@@ -14,8 +14,6 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 
-pytestmark = pytest.mark.fast
-
 GIVEN = Path(__file__).parents[5] / "shared" / "testdata" / "etcd"
 ABSENT = pytest.mark.skipif(not GIVEN.exists(), reason=f"no recordings of real servers in {GIVEN}")
 

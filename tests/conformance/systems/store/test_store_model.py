@@ -18,8 +18,6 @@ from kubeproof.conformance.systems.store.model.member import NOW_MS, Entry, Memb
 from kubeproof.impl.store import Bugs, Options, Server
 from kubeproof.impl.store.requests import FROM_KEY, CompactionRequest, DeleteRangeRequest, PutRequest, Request
 
-pytestmark = pytest.mark.fast
-
 A, B = menu.KEYS[:2]
 PUT, DELETE = PutRequest(A, menu.VALUE), DeleteRangeRequest(A)
 REQUESTS: tuple[Request, ...] = (

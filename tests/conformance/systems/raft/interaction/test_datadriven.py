@@ -17,8 +17,6 @@ from kubeproof.conformance.systems.raft.interaction.datadriven import (
     scan_unsigned,
 )
 
-pytestmark = pytest.mark.fast
-
 
 def test_a_directive_has_arguments_input_and_expected_output() -> None:
     text = """# A comment.
