@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check benchmark mutants lock clean
+.PHONY: ci help setup verify adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -115,6 +115,9 @@ check: setup  ## format, lint, types
 	$(RUN) ruff format --check .
 	$(RUN) ruff check .
 	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks -p tools
+
+docs: setup  ## generate the reference pages of the manual
+	$(RUN) tools.manual
 
 benchmark: setup  ## measure speed and memory (benchmarks/README.md)
 	for program in benchmarks/*.py; do echo "$$program"; $(RUN) benchmarks.$$(basename $$program .py) || exit 1; done
