@@ -46,7 +46,7 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
     if list_:
         print_table((id_, reference(each), cause(each), str(each.property)) for id_, each in scenarios.items())
         return 0
-    shown = {id_: scenarios[name] for id_ in ids if (name := bug_named(id_)) in scenarios} if ids else scenarios
+    shown = {id_: scenarios[bug] for id_ in ids if (bug := bug_named(id_)) in scenarios} if ids else scenarios
     rows = [("bug", "reference", "property"), *[(id_, reference(each), str(each.property)) for id_, each in shown.items()]]
     name, source, broken = (max(map(len, column)) for column in zip(*rows, strict=True))
 
