@@ -12,7 +12,7 @@ from kubeproof.conformance.cli.output import print_table
 from kubeproof.conformance.run.extras import how_to_get
 
 EXTRAS = {
-    "server": (("cryptography", "grpc", "httptools", "psutil", "uvicorn"), "kubeproof serve and operator"),
+    "server": (("cryptography", "httptools", "psutil", "uvicorn"), "kubeproof serve and operator"),
     "report": (("jinja2",), "HTML pages"),
     "scale": (("ray",), "--ray, for work on several machines"),
     "second-opinion": (("cvc5",), "kubeproof prove --second-opinion"),

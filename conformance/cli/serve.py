@@ -81,7 +81,7 @@ def _extra_needed() -> Iterator[None]:
     try:
         yield
     except ModuleNotFoundError as missing:
-        if (missing.name or "").partition(".")[0] not in ("cryptography", "grpc", "httptools", "uvicorn"):
+        if (missing.name or "").partition(".")[0] not in ("cryptography", "httptools", "uvicorn"):
             raise
         raise click.ClickException(f"kubeproof serve needs the extra `server`: {how_to_get('server')}") from None
 

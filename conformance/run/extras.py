@@ -6,7 +6,7 @@ EXTRAS = {
     "report": ("jinja2",),
     "scale": ("ray",),
     "second-opinion": ("cvc5",),
-    "server": ("cryptography", "grpcio", "httptools", "psutil", "uvicorn"),
+    "server": ("cryptography", "httptools", "psutil", "uvicorn"),
 }
 
 
