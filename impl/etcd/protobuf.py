@@ -138,6 +138,8 @@ def _unpacked(value: int | bytes) -> Iterator[int]:
 
 
 def _plain(value: Any) -> int | bytes:
+    if value is None:  # an operation of a transaction in which no alternative is set
+        return b""
     if isinstance(value, (int, bytes)):
         return value
     if isinstance(value, str):

@@ -1,1 +1,1 @@
-"""A real etcd on loopback: its processes, and its JSON gateway."""
+"""A real etcd on loopback: its processes, and a client of its gRPC API."""

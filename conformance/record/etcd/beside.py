@@ -13,8 +13,7 @@ from contextlib import suppress
 
 import msgspec
 
-from kubeproof.conformance.record.etcd.answers import ask, for_gateway, from_gateway
-from kubeproof.conformance.record.etcd.gateway import JSON, Gateway, Stream
+from kubeproof.conformance.record.etcd.client import JSON, Client, Stream
 from kubeproof.conformance.record.etcd.server import Member
 from kubeproof.conformance.record.etcd.watches import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
@@ -42,15 +41,15 @@ class Differs(Exception):
 class Beside:
     """A new member, compared with a new reference. `died`: both have panicked. `arrived`: the equal responses on the stream."""
 
-    def __init__(self, member: Member, gateway: Gateway, stream: Stream, replay: Replay) -> None:
+    def __init__(self, member: Member, client: Client, stream: Stream, replay: Replay) -> None:
         self.died = False
         self.arrived: list[WatchResponse] = []
-        self._member, self._gateway, self._stream = member, gateway, stream
+        self._member, self._client, self._stream = member, client, stream
         self._replay, self._watched = replay, WatchedStream(replay.server)
         self._step = Step(0, 0, "")
 
     def take(self, op: str, req: JSON) -> JSON:
-        """Send the next request, on the stream or not. Returns its answer, if it has one. Raises Differs, Unavailable."""
+        """Send the next request, on the stream or not. Returns its answer, if it has one. Raises Differs, Failed."""
         on_stream = op in (CREATE, CANCEL, PROGRESS)
         waits = on_stream or op == "Compact"
         if waits:
@@ -66,7 +65,7 @@ class Beside:
         return answer
 
     def finish(self) -> None:
-        """Wait until everything has arrived, and check that nothing else does. Raises Differs, Unavailable."""
+        """Wait until everything has arrived, and check that nothing else does. Raises Differs, Failed."""
         self._settle()
         answer = self._stream.receive(0.2)
         if answer is not None:
@@ -75,7 +74,7 @@ class Beside:
     # requests
 
     def _ask(self, op: str, req: JSON) -> JSON:
-        line = ask(self._gateway, op, req)
+        line = self._client.ask(op, req)
         difference = self._replay.compare(msgspec.convert(line, Exchange), longest_s=600)
         self.died = self._replay.died or self._panics()
         if self.died and not self._member.ends(DIES_S):
@@ -99,7 +98,7 @@ class Beside:
         else:
             kind, name = _ON_STREAM[op]
             step = msgspec.convert({"do": op, "req": req}, kind)
-            self._stream.send({name: for_gateway(req)})
+            self._stream.send({name: req})
         self._watched.ask(watch_request_of(step))
         self._watched.begin(self._step)
         return {}
@@ -122,7 +121,7 @@ class Beside:
                 )
 
     def _compare(self, answer: JSON) -> None:
-        response = watch_response_of(msgspec.convert(from_gateway(answer), recorded.WatchResponse))
+        response = watch_response_of(msgspec.convert(answer, recorded.WatchResponse))
         found = self._watched.take(self._step, response, "got")
         if found is not None:
             field, expected, seen = found.difference
@@ -133,7 +132,7 @@ class Beside:
         """Wait until all watches are synced and have all events. From then on none counts as catching up."""
         if self._watched.is_catching_up(self._step.number):
             deadline = time.monotonic() + ARRIVES_S
-            while self._gateway.metric(UNSYNCED) and time.monotonic() < deadline:
+            while self._member.metric(UNSYNCED) and time.monotonic() < deadline:
                 time.sleep(0.01)
         self._receive(self._step.number + 1)
         self._step = self._step._replace(number=self._step.number + 2)

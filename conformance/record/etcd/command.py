@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import BinaryIO, NamedTuple
 
-from kubeproof.conformance.record.etcd.endpoint import NotReachable
+from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
 from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, version_of
@@ -37,11 +37,11 @@ def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, o
         raise CannotBeRecorded(str(problem)) from problem
 
 
-def record_running(url: str, plan: Plan, out: str) -> Recorded:
+def record_running(url: str, plan: Plan, out: str, security: Security | None = None) -> Recorded:
     """Write a Run of a store that is already running. Raises CannotBeRecorded."""
     try:
         with ended_by_signals(), open_output(out) as file:
-            counts = record_endpoint(url, plan, file)
+            counts = record_endpoint(url, plan, file, security or Security())
     except (NotReachable, CannotBeWritten) as problem:
         raise CannotBeRecorded(str(problem)) from problem
     return Recorded(_summary(url, counts))

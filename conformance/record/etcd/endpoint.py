@@ -1,85 +1,68 @@
-"""A client of a store that is already running, over gRPC as all clients of etcd: also kine and Xline have no JSON gateway."""
+"""How to reach a store that is already running, with the options of etcdctl."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import partial
-from queue import SimpleQueue
-from typing import Any
+import ssl
+from dataclasses import dataclass
 from urllib.parse import urlsplit
 
-import msgspec
+from kubeproof.conformance.record.etcd.client import Client, Tls, User
+from kubeproof.conformance.run.files import read_small
 
-from kubeproof.conformance.record.etcd.gateway import JSON
-from kubeproof.conformance.run.extras import how_to_get
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import request_of
-from kubeproof.conformance.systems.store.answers.writing import as_json
-from kubeproof.impl.etcd.protobuf import decode, encode, encode_alternative
-from kubeproof.impl.store import requests as store
-
-METHODS: dict[str, tuple[str, Any]] = {"Range": ("KV/Range", store.RangeResponse), "Txn": ("KV/Txn", store.TxnResponse)}
-"""The methods that each such store has, and the types of their responses."""
+BYTES_MAX = 4 << 20
 
 
 class NotReachable(Exception):
-    """The endpoint is no URL of a store that answers."""
+    """The options are wrong, or the store does not accept the requests."""
 
 
-class Endpoint:
-    """A connection to a server."""
+@dataclass(frozen=True, slots=True)
+class Security:
+    """The files of --cacert, --cert and --key, and the --user."""
 
-    def __init__(self, url: str, limit_s: float) -> None:
-        try:
-            import grpc
-        except ImportError as error:
-            raise NotReachable(f"--endpoint needs the extra `server`: {how_to_get('server')}") from error
-        parts = urlsplit(url if "//" in url else f"//{url}", scheme="http")
-        if parts.scheme not in ("http", "https") or not parts.hostname or parts.path.strip("/"):
-            raise NotReachable(f"--endpoint: expected a URL such as http://127.0.0.1:2379, got {url}")
-        self._error, self._limit_s = grpc.RpcError, limit_s
-        if parts.scheme == "https":
-            self._channel = grpc.secure_channel(parts.netloc, grpc.ssl_channel_credentials())
-        else:
-            self._channel = grpc.insecure_channel(parts.netloc)
-
-    def close(self) -> None:
-        """End all calls."""
-        self._channel.close()
-
-    def ask(self, op: str, req: JSON) -> JSON:
-        """Send a request. Returns `resp`, or `err` with gRPC's code."""
-        path, response = METHODS[op]
-        request = request_of(msgspec.convert({"op": op, "req": req}, recorded.Exchange))
-        call = self._channel.unary_unary(f"/etcdserverpb.{path}", encode, partial(decode, response))
-        try:
-            return {"resp": as_json(call(request, timeout=self._limit_s))}
-        except self._error as error:
-            return {"err": {"code": error.code().value[0], "msg": error.details() or ""}}
-
-    def watch(self, create: store.WatchCreateRequest) -> Watching:
-        """Watch until the result is closed."""
-        return Watching(self._channel, self._error, create)
+    cacert: str | None = None
+    cert: str | None = None
+    key: str | None = None
+    user: User | None = None
 
 
-class Watching:
-    """A watch. Its responses end when the server or the client ends it."""
+def connect(url: str, security: Security, limit_s: float) -> Client:
+    """Make a client for a URL. HOST:PORT has TLS if a certificate is given. Raises NotReachable."""
+    has_files = bool(security.cacert or security.cert or security.key)
+    if "@" in url:  # the URL is printed and recorded
+        raise NotReachable("--endpoint: expected a URL without a user; name the user with --user")
+    try:
+        parts = urlsplit(url if "//" in url else f"//{url}", scheme="https" if has_files else "http")
+        is_url = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and not parts.path.strip("/")
+    except ValueError:
+        is_url = False
+    if not is_url:
+        raise NotReachable(f"--endpoint: expected a URL such as http://127.0.0.1:2379, got {url}")
+    if has_files and parts.scheme == "http":
+        raise NotReachable(f"--endpoint: expected https:// with --cacert, --cert or --key, got {url}")
+    return Client(parts.netloc, limit_s, _tls(security) if parts.scheme == "https" else None, security.user)
 
-    def __init__(self, channel: Any, error: type[Exception], create: store.WatchCreateRequest) -> None:
-        self._requests: SimpleQueue[store.WatchCreateRequest | None] = SimpleQueue()
-        self._requests.put(create)
-        self._error = error
-        call = channel.stream_stream("/etcdserverpb.Watch/Watch", encode_alternative, partial(decode, store.WatchResponse))
-        self._call = call(iter(self._requests.get, None))
 
-    def __iter__(self) -> Iterator[JSON]:
-        try:
-            for response in self._call:
-                yield as_json(response)
-        except self._error:
-            return
+def _tls(security: Security) -> Tls:
+    if bool(security.cert) != bool(security.key):
+        raise NotReachable("expected both --cert and --key, or neither")
+    tls = Tls(_content("--cacert", security.cacert), _content("--key", security.key), _content("--cert", security.cert))
+    # Of a wrong file gRPC says only that it cannot connect.
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        problem = f"--cacert: {security.cacert}: expected certificates in PEM"
+        if tls.authority is not None:
+            context.load_verify_locations(cadata=tls.authority.decode("ascii", "ignore"))
+        problem = f"--cert, --key: expected a certificate and its unencrypted key in PEM, got {security.cert} and {security.key}"
+        if security.cert:
+            context.load_cert_chain(security.cert, security.key, password="")
+    except (OSError, ValueError):
+        raise NotReachable(problem) from None
+    return tls
 
-    def close(self) -> None:
-        """End the watch."""
-        self._requests.put(None)
-        self._call.cancel()
+
+def _content(option: str, path: str | None) -> bytes | None:
+    try:
+        return read_small(path, BYTES_MAX) if path else None
+    except OSError as error:
+        raise NotReachable(f"{option}: {path}: cannot be read: {error.strerror}") from None

@@ -17,12 +17,12 @@ from threading import Event as Flag
 from threading import Lock
 from typing import Any, BinaryIO
 
-from kubeproof.conformance.record.etcd.answers import ask, for_gateway, from_gateway
-from kubeproof.conformance.record.etcd.gateway import JSON, Gateway, Refused, Stream, Unavailable
+from kubeproof.conformance.record.etcd.client import JSON, Client, Failed, Stream
 from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member, running
 from kubeproof.conformance.record.etcd.traffic import END, Traffic
 from kubeproof.conformance.run.run import Event, Header, RunWriter
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE, outcome
+from kubeproof.impl.etcd.requests import MoveLeaderRequest
 
 CLIENT_S = 2.0
 """The time that a client waits for an answer."""
@@ -101,28 +101,31 @@ def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> 
     traffic = Traffic(plan.seed, number)
     count = plan.operations // plan.clients + (number < plan.operations % plan.clients)
     with ExitStack() as closing:
-        gateways = [closing.enter_context(member.gateway(CLIENT_S)) for member in cluster.members]
+        clients = [closing.enter_context(member.client(CLIENT_S)) for member in cluster.members]
+        has_responded = False
         for _ in range(count):
             op, req = traffic.next()
-            while not _connects(gateways[place % plan.members]):
+            while not (has_responded or _responds(clients[place % plan.members])):
                 place += 1
                 if stop.wait(RETRY_S):
                     return
             member = place % plan.members
             log.write("invoke", actor, member=cluster.members[member].name, op=op, req=req)
-            heard = outcome(ask(gateways[member], op, req))
+            heard = outcome(clients[member].ask(op, req))
             log.write("return", actor, **heard)
             traffic.learn(heard.get("resp", {}))
-            if "unknown" in heard:
+            has_responded = "unknown" not in heard
+            if not has_responded:
                 place += 1
             if stop.is_set():
                 return
 
 
-def _connects(gateway: Gateway) -> bool:
+def _responds(client: Client) -> bool:
+    """Requests to a member that is down would all be recorded with an unknown outcome, which makes a Run hard to check."""
     try:
-        gateway.connect()
-    except Unavailable:
+        client.status()
+    except Failed:
         return False
     return True
 
@@ -144,7 +147,8 @@ class Watcher:
     def run(self) -> None:
         """Watch until `stop` is set."""
         while not self._stop.is_set():
-            with suppress(Unavailable, Refused), self._member.gateway(CLIENT_S).stream("watch") as stream:
+            with suppress(Failed), self._member.client(CLIENT_S) as client, client.watch() as stream:
+                client.status()  # nothing is recorded while the member is down
                 self._watch(stream)
             self._stop.wait(RETRY_S)
 
@@ -152,11 +156,10 @@ class Watcher:
         create = {"key": "\0", "range_end": END, "start_revision": self.next_revision, "prev_kv": True}
         self._send(stream, {"create_request": create})
         while not self._stop.is_set():
-            answer = stream.receive(IDLE_S)
-            if answer is None:
+            resp = stream.receive(IDLE_S)
+            if resp is None:
                 self._send(stream, {"progress_request": {}})
                 continue
-            resp = from_gateway(answer)
             self._log.write("watch_response", self._actor, resp=resp)
             for event in resp.get("events", ()):
                 self.next_revision = event["kv"]["mod_revision"] + 1
@@ -166,13 +169,13 @@ class Watcher:
 
     def _send(self, stream: Stream, req: JSON) -> None:
         self._log.write("watch_request", self._actor, member=self._member.name, req=req)
-        stream.send(for_gateway(req))
+        stream.send(req)
 
 
 def _catch_up(cluster: Cluster, watchers: list[Watcher]) -> None:
     """Wait until every watcher has received the last revision. Raises EtcdFailed."""
-    with cluster.members[0].gateway() as gateway:
-        line = ask(gateway, "Range", {"key": "\0"})
+    with cluster.members[0].client() as client:
+        line = client.ask("Range", {"key": "\0"})
     if "resp" not in line:
         raise EtcdFailed(f"no last revision: {line['err']['msg']}")
     last = line["resp"]["header"]["revision"]
@@ -242,8 +245,8 @@ def _move_leader(cluster: Cluster, random: Random, log: Log) -> None:
     if leader is None or not others:
         return
     other = random.choice(others)
-    with suppress(Unavailable, Refused), other.gateway() as there, leader.gateway() as gateway:
-        gateway.call("maintenance/transfer-leadership", {"targetID": there.status().member})
+    with suppress(Failed), other.client() as there, leader.client() as client:
+        client.call(MoveLeaderRequest(there.status().member))
         log.write("move_leader", leader.name, to=other.name)
 
 
@@ -260,12 +263,12 @@ FAULTS: dict[str, Callable[[Cluster, Random, Log], None]] = {
 
 def record_answers(binary: str, plan: Plan, file: BinaryIO) -> str:
     """Write the requests of one client to one member, with the answers. Returns the server's version. Raises EtcdFailed."""
-    with running(binary) as cluster, cluster.members[0].gateway() as gateway:
+    with running(binary) as cluster, cluster.members[0].client() as client:
         meta = {"server": cluster.version, "seed": plan.seed, "operations": plan.operations}
         _write_line(file, {"meta": meta})
         traffic = Traffic(plan.seed, 0)
         for number in range(plan.operations):
-            line = ask(gateway, *traffic.next())
+            line = client.ask(*traffic.next())
             if line.get("err", {}).get("code") == UNAVAILABLE:
                 raise EtcdFailed(f"request {number} has no answer: {cluster.members[0].last_words()}")
             _write_line(file, {"i": number, **line})

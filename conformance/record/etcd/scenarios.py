@@ -10,12 +10,11 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Any, BinaryIO
 
-from kubeproof.conformance.record.etcd.answers import ask, for_gateway, from_gateway
-from kubeproof.conformance.record.etcd.gateway import JSON, Gateway, Stream, Unavailable
+from kubeproof.conformance.record.etcd.client import JSON, Client, Stream
 from kubeproof.conformance.record.etcd.server import START_S, Cluster, EtcdFailed, Member, running
 from kubeproof.conformance.record.etcd.traffic import Asked
 from kubeproof.conformance.run.run import Event, Header, RunWriter
@@ -56,9 +55,9 @@ def run_case(name: str, binary: str, steps: tuple[Asked, ...]) -> JSON:
     with running(binary) as cluster:
         [member] = cluster.members
         case: JSON = {"case": name, "server": cluster.version, "steps": []}
-        with member.gateway() as gateway:
+        with member.client() as client:
             for op, req in steps:
-                line = ask(gateway, op, req)
+                line = client.ask(op, req)
                 case["steps"].append(line)
                 if line.get("err", {}).get("code") == UNAVAILABLE:
                     return case | _death(member)
@@ -72,8 +71,8 @@ def _death(member: Member) -> JSON:
     member.start()
     deadline = time.monotonic() + START_S
     while member.runs and time.monotonic() < deadline:
-        with suppress(Unavailable), member.gateway() as gateway:
-            answer = ask(gateway, "Range", EVERY_KEY)
+        with member.client() as client:
+            answer = client.ask("Range", EVERY_KEY)
             if "resp" in answer:
                 return died | {"after_restart_on_same_data": SERVES, "full_range_after_restart": answer["resp"]}
         time.sleep(0.05)
@@ -132,13 +131,11 @@ def members_differ(name: str, binary: str, file: BinaryIO) -> bool:
     """
     with running(binary, 3) as cluster, ExitStack() as closing:
         recorder = _Recorder(name, cluster, file)
-        gateways = [closing.enter_context(member.gateway()) for member in cluster.members]
+        clients = [closing.enter_context(member.client()) for member in cluster.members]
         for op, req in (_put("a", "1"), _put("a", "2"), ("Compact", {"revision": 3}), write_and_read_the_past):
-            recorder.ask(gateways[0], 0, op, req)
+            recorder.ask(clients[0], 0, op, req)
         time.sleep(IN_STEP_S)
-        local = [
-            recorder.ask(gateway, place, "Range", {"key": "b", "serializable": True}) for place, gateway in enumerate(gateways)
-        ]
+        local = [recorder.ask(client, place, "Range", {"key": "b", "serializable": True}) for place, client in enumerate(clients)]
     return len({json.dumps(line.get("resp", {}).get("kvs"), sort_keys=True) for line in local}) > 1
 
 
@@ -154,10 +151,10 @@ class _Recorder:
     def write(self, action: str, actor: str, **args: Any) -> None:
         self._writer.write(Event(action=action, actor=actor, args=args or None))
 
-    def ask(self, gateway: Gateway, place: int, op: str, req: JSON) -> JSON:
+    def ask(self, client: Client, place: int, op: str, req: JSON) -> JSON:
         """Send a client's request to a member. Returns the request with its answer."""
         self.write("invoke", "client-0", member=f"m{place + 1}", op=op, req=req)
-        line = ask(gateway, op, req)
+        line = client.ask(op, req)
         self.write("return", "client-0", **outcome(line))
         return line
 
@@ -170,11 +167,11 @@ def silent_progress(name: str, binary: str, file: BinaryIO) -> bool:
 
     Returns whether there is no answer until the client cancels the canceled watch.
     """
-    with running(binary) as cluster, cluster.members[0].gateway() as gateway:
+    with running(binary) as cluster, cluster.members[0].client() as client:
         recorder = _Recorder(name, cluster, file)
         for op, req in (_put("a", "1"), _put("a", "2"), ("Compact", {"revision": 3, "physical": True})):
-            recorder.ask(gateway, 0, op, req)
-        with gateway.stream("watch") as stream:
+            recorder.ask(client, 0, op, req)
+        with client.watch() as stream:
             watch = _Watch(stream, recorder)
             watch.does({"create_request": {"key": "a"}})
             before = watch.does({"progress_request": {}})
@@ -196,10 +193,10 @@ class _Watch:
 
     def does(self, req: JSON) -> list[JSON]:
         self._recorder.write("watch_request", "watcher-m1", member="m1", req=req)
-        self._stream.send(for_gateway(req))
+        self._stream.send(req)
         answers = []
         while (answer := self._stream.receive(IN_STEP_S)) is not None:
-            answers.append(from_gateway(answer))
+            answers.append(answer)
             self._recorder.write("watch_response", "watcher-m1", resp=answers[-1])
         return answers
 

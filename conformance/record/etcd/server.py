@@ -19,8 +19,11 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from kubeproof.conformance.record.etcd.gateway import REQUEST_S, Gateway, Refused, Unavailable
+import urllib3
+
+from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
 from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0
 STOP_S = 20.0
@@ -42,9 +45,15 @@ class Member:
     arguments: tuple[str, ...]
     process: subprocess.Popen[bytes] | None = None
 
-    def gateway(self, limit_s: float = REQUEST_S) -> Gateway:
-        """Open its gateway."""
-        return Gateway(self.client_port, limit_s)
+    def client(self, limit_s: float = REQUEST_S) -> Client:
+        """Make a client of it."""
+        return Client(f"127.0.0.1:{self.client_port}", limit_s)
+
+    def metric(self, name: str) -> float:
+        """The value of a metric that it must have."""
+        with urllib3.HTTPConnectionPool("127.0.0.1", self.client_port, timeout=REQUEST_S) as pool:
+            lines = pool.request("GET", "/metrics").data.decode().splitlines()
+        return float(next(line.split()[1] for line in lines if line.startswith(f"{name} ")))
 
     @property
     def runs(self) -> bool:
@@ -63,9 +72,9 @@ class Member:
         while time.monotonic() < deadline:
             if not self.runs:
                 break
-            with suppress(Unavailable), self.gateway() as gateway:
-                if gateway.is_healthy():
-                    return
+            with suppress(Failed), self.client() as client:
+                client.call(RangeRequest(b"\0"))  # a linearizable read
+                return
             time.sleep(0.02)
         raise EtcdFailed(f"{self.name} is not healthy after {limit_s:g} s: {self.last_words()}")
 
@@ -128,8 +137,8 @@ class Cluster:
         """The member that reports itself as leader; None if there is none."""
         for member in self.members:
             if member.runs:
-                with suppress(Unavailable, Refused), member.gateway() as gateway:
-                    status = gateway.status()
+                with suppress(Failed), member.client() as client:
+                    status = client.status()
                     if status.leader == status.member:
                         return member
         return None

@@ -9,21 +9,21 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import suppress
 from dataclasses import asdict
 from random import Random
 from secrets import token_hex
 from threading import Event as Flag
 from typing import BinaryIO
 
-from kubeproof.conformance.record.etcd.endpoint import Endpoint, NotReachable, Watching
-from kubeproof.conformance.record.etcd.gateway import JSON
-from kubeproof.conformance.record.etcd.record import CATCH_UP_S, CLIENT_S, RETRY_S, Log, Plan
+from kubeproof.conformance.record.etcd.client import JSON, PERMISSION_DENIED, Client, Failed, Stream
+from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
+from kubeproof.conformance.record.etcd.record import CATCH_UP_S, CLIENT_S, IDLE_S, RETRY_S, Log, Plan
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.etcd.recording import outcome
-from kubeproof.impl.store.requests import WatchCreateRequest
 
 KEYS = 5
+PREFIX = "/kubeproof/"
 MEMBER = "endpoint"
 
 
@@ -76,10 +76,10 @@ def span(prefix: str) -> JSON:
     return {"key": prefix, "range_end": f"{prefix[:-1]}0"}
 
 
-def record_endpoint(url: str, plan: Plan, file: BinaryIO) -> Mapping[str, int]:
+def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) -> Mapping[str, int]:
     """Write a Run. Returns the number of events of each action. Raises NotReachable."""
-    with closing(Endpoint(url, CLIENT_S)) as endpoint:
-        prefix = f"/kubeproof/{token_hex(8)}/"
+    with connect(url, security, CLIENT_S) as endpoint:
+        prefix = f"{PREFIX}{token_hex(8)}/"
         first = endpoint.ask("Range", span(prefix))
         if "err" in first:
             raise NotReachable(f"{url}: {first['err']['msg']}")
@@ -101,13 +101,15 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO) -> Mapping[str, int]:
         return log.counts
 
 
-def _client(endpoint: Endpoint, plan: Plan, prefix: str, number: int, log: Log) -> None:
+def _client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
     actor, requests = f"client-{number}", Requests(prefix, plan.seed, number)
     for _ in range(plan.operations // plan.clients + (number < plan.operations % plan.clients)):
         op, req = requests.next()
         log.write("invoke", actor, member=MEMBER, op=op, req=req)
         heard = outcome(endpoint.ask(op, req))
         log.write("return", actor, **heard)
+        if heard.get("err", {}).get("code") == PERMISSION_DENIED:
+            raise NotReachable(f"--user: {heard['err']['msg']}: expected a role that may read and write the prefix {PREFIX}")
         if "resp" in heard:
             requests.learn(op, req, heard["resp"])
 
@@ -115,29 +117,33 @@ def _client(endpoint: Endpoint, plan: Plan, prefix: str, number: int, log: Log) 
 class Watcher:
     """Watches the prefix, and begins again after the last change when the watch ends."""
 
-    def __init__(self, endpoint: Endpoint, log: Log, prefix: str, revision: int) -> None:
+    def __init__(self, endpoint: Client, log: Log, prefix: str, revision: int) -> None:
         self._endpoint, self._log, self._prefix, self._next = endpoint, log, prefix, revision
         self._stopped = Flag()
-        self._watching: Watching | None = None
 
     def run(self) -> None:
         """Watch until `stop` is called."""
-        key, end = (each.encode("latin-1") for each in span(self._prefix).values())
         while not self._stopped.is_set():
-            create = WatchCreateRequest(key, end, self._next, prev_kv=True)
-            req = {**span(self._prefix), "start_revision": self._next, "prev_kv": True}
-            self._log.write("watch_request", "watcher-0", member=MEMBER, req={"create_request": req})
-            self._watching = self._endpoint.watch(create)
-            for resp in self._watching:
-                if self._stopped.is_set():
-                    return
-                self._log.write("watch_response", "watcher-0", resp=resp)
-                for event in resp.get("events", ()):
-                    self._next = event["kv"]["mod_revision"] + 1
-                if resp.get("canceled"):
-                    self._next = max(self._next, resp.get("compact_revision", 0))
-                    break
+            with suppress(Failed), self._endpoint.watch() as stream:
+                self._watch(stream)
             self._stopped.wait(RETRY_S)
+
+    def _watch(self, stream: Stream) -> None:
+        req = {"create_request": {**span(self._prefix), "start_revision": self._next, "prev_kv": True}}
+        self._log.write("watch_request", "watcher-0", member=MEMBER, req=req)
+        stream.send(req)
+        while True:
+            resp = stream.receive(IDLE_S)
+            if self._stopped.is_set():  # the keys are being removed, which is not recorded
+                return
+            if resp is None:
+                continue
+            self._log.write("watch_response", "watcher-0", resp=resp)
+            for event in resp.get("events", ()):
+                self._next = event["kv"]["mod_revision"] + 1
+            if resp.get("canceled"):
+                self._next = max(self._next, resp.get("compact_revision", 0))
+                return
 
     def catch_up(self) -> None:
         """Wait until the watch has shown every key that exists."""
@@ -150,11 +156,9 @@ class Watcher:
     def stop(self) -> None:
         """End the watch."""
         self._stopped.set()
-        if self._watching is not None:
-            self._watching.close()
 
 
-def _remove(endpoint: Endpoint, prefix: str) -> None:
+def _remove(endpoint: Client, prefix: str) -> None:
     """Delete all keys with the prefix."""
     for kv in endpoint.ask("Range", span(prefix)).get("resp", {}).get("kvs", ()):
         compare = {"target": "MOD", "key": kv["key"], "mod_revision": kv["mod_revision"]}

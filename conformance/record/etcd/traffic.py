@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from random import Random
 
-from kubeproof.conformance.record.etcd.gateway import JSON
+from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.impl.store.versions import Version
 
 Asked = tuple[str, JSON]

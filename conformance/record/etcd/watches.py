@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.record.etcd.gateway import JSON
+from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.conformance.record.etcd.traffic import END, Asked, OddTraffic
 from kubeproof.impl.store.requests import WatchResponse
 

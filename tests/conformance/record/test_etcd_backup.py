@@ -16,8 +16,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from kubeproof.conformance.record.etcd.answers import ask
-from kubeproof.conformance.record.etcd.gateway import JSON, Gateway
+from kubeproof.conformance.record.etcd.client import JSON, Client
 from kubeproof.conformance.record.etcd.server import Member, environment, find, running
 from kubeproof.conformance.record.etcd.traffic import Traffic
 from kubeproof.conformance.systems.store.answers.checker import Replay
@@ -55,9 +54,9 @@ class Both:
 
     def ask(self, *requests: tuple[str, JSON]) -> None:
         """Ask both: the answers are the same."""
-        with self.member.gateway() as gateway:
+        with self.member.client() as client:
             for op, req in requests:
-                line = ask(gateway, op, req)
+                line = client.ask(op, req)
                 difference = self.replay.compare(msgspec.convert(line, Exchange), longest_s=600)
                 assert difference is None, f"{difference.field}: etcd {difference.seen}, ours {difference.expected}: {line}"
                 self.traffic.learn(line.get("resp", {}))
@@ -102,22 +101,22 @@ class Both:
             hub.request(0, WatchCreateRequest(b"\x00", b"\x00", start))
             ours = hub.settle()[0][1:]
             hub.close_stream(0)
-            with self.member.gateway() as gateway:
-                seen = list(watched(gateway, start))
+            with self.member.client() as client:
+                seen = list(watched(client, start))
             assert seen == [(each.compact_revision, [event.kv.mod_revision for event in each.events]) for each in ours], start
 
 
-def watched(gateway: Gateway, start_revision: int) -> Iterator[tuple[int, list[int]]]:
+def watched(client: Client, start_revision: int) -> Iterator[tuple[int, list[int]]]:
     """The compact revision with which a watch is canceled, or the revisions of its events."""
-    everything = {"key": "AA==", "range_end": "AA==", "start_revision": start_revision}
-    with gateway.stream("watch") as stream:
+    everything = {"key": "\0", "range_end": "\0", "start_revision": start_revision}
+    with client.watch() as stream:
         stream.send({"create_request": everything})
         created = stream.receive(LIMIT_S)
         assert created is not None
         assert created["created"]
         while (told := stream.receive(QUIET_S)) is not None:
             events = told.get("events", ())
-            yield int(told.get("compact_revision", 0)), [int(event["kv"]["mod_revision"]) for event in events]
+            yield told.get("compact_revision", 0), [event["kv"]["mod_revision"] for event in events]
 
 
 def tool(binary: str, *arguments: str) -> None:
@@ -156,9 +155,9 @@ def test_without_a_bump_revisions_go_on_from_the_backup() -> None:
         saved = pair.save()
         pair.ask(*LOST)
         restored = pair.restore(saved, bump=0)
-        with pair.member.gateway() as gateway:
-            header = gateway.call("kv/range", {"key": "AA=="})["header"]
-        assert (int(header["cluster_id"]), int(header["member_id"])) == (restored.cluster_id, restored.member_id)
+        with pair.member.client() as client:
+            status = client.status()
+        assert (status.cluster % 2**64, status.member % 2**64) == (restored.cluster_id, restored.member_id)
         pair.ask(read(3), read(4), put("other 4"), read(4))
         pair.watch(2, 4, 5, 7)
 
@@ -178,8 +177,8 @@ def test_who_knows_the_last_lost_revision_is_told_if_the_bump_is_larger_by_two_t
         last_lost, bumped = 6, 3 + bump
         pair.ask(*map(read, range(2, bumped + 2)), put("new"), read(bumped + 1))
         pair.watch(*range(2, bumped + 3))
-        with pair.member.gateway() as gateway:
-            assert next(watched(gateway, last_lost + 1)) == ((bumped, []) if is_told else (0, [bumped + 1]))
+        with pair.member.client() as client:
+            assert next(watched(client, last_lost + 1)) == ((bumped, []) if is_told else (0, [bumped + 1]))
 
 
 @needs_etcd

@@ -79,10 +79,10 @@ def new_pair() -> Iterator[tuple[Beside, Version]]:
     options = f"--max-request-bytes={MAX_REQUEST_BYTES}", f"--{experimental}watch-progress-notify-interval=1s"
     with (
         running(BINARY, more=options) as cluster,
-        cluster.members[0].gateway() as gateway,
-        gateway.stream("watch") as stream,
+        cluster.members[0].client() as client,
+        client.watch() as stream,
     ):
-        yield Beside(cluster.members[0], gateway, stream, Replay(version, MAX_REQUEST_BYTES)), version
+        yield Beside(cluster.members[0], client, stream, Replay(version, MAX_REQUEST_BYTES)), version
 
 
 @needs_etcd

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
-from kubeproof.conformance.record.etcd.gateway import Gateway, Refused
+from kubeproof.conformance.record.etcd.client import Client, Failed
 from kubeproof.conformance.record.etcd.server import running, version_of
 from kubeproof.impl.etcd.bugs import NO_BUGS, Bugs
 from kubeproof.impl.etcd.member import Member, MemberOptions
@@ -76,39 +75,7 @@ class Names:
         return [self.urls.get(url, url) for url in urls]
 
 
-def real(gateway: Gateway, names: Names, case: Case) -> object:
-    """What the running server says: the refusal, or what is left when ids and places are taken out."""
-    name, given = case
-    calls: dict[str, Any] = {
-        "add": lambda: gateway.call("cluster/member/add", {"peerURLs": names.at(given[0]), "isLearner": given[1]}),
-        "remove": lambda: gateway.call("cluster/member/remove", {"ID": str(names.ids[given])}),
-        "update": lambda: gateway.call("cluster/member/update", {"ID": str(names.ids[given[0]]), "peerURLs": names.at(given[1])}),
-        "promote": lambda: gateway.call("cluster/member/promote", {"ID": str(names.ids[given])}),
-        "move": lambda: gateway.call("maintenance/transfer-leadership", {"targetID": str(names.ids[given])}),
-        "alarm": lambda: gateway.call(
-            "maintenance/alarm", {"action": given[0].name, "memberID": str(given[1]), "alarm": given[2].name}
-        ),
-        "put": lambda: gateway.call("kv/put", {"key": "YQ==", "value": "MQ=="}),
-        "range": lambda: gateway.call("kv/range", {"key": "YQ=="}),
-        "delete": lambda: gateway.call("kv/deleterange", {"key": "YQ=="}),
-        "list": lambda: gateway.call("cluster/member/list", {}),
-    }
-    try:
-        answer = calls[name]()
-    except Refused as refused:
-        return refused.code, str(refused)
-    if "member" in answer:
-        names.ids[NEW] = int(answer["member"]["ID"])
-    alarms = [(int(each["memberID"]), each["alarm"]) for each in answer.get("alarms", ())]
-    return sorted(map(_shape, answer.get("members", ()))), alarms
-
-
-def _shape(member: Mapping[str, Any]) -> tuple[bool, bool, int]:
-    return "name" in member, member.get("isLearner", False), len(member["peerURLs"])
-
-
-def reference(member: Member, names: Names, case: Case) -> object:
-    """What impl/etcd says, in the same words."""
+def request_of(names: Names, case: Case) -> Request:
     name, given = case
     requests: dict[str, Any] = {
         "add": lambda: MemberAddRequest(tuple(names.at(given[0])), given[1]),
@@ -123,13 +90,28 @@ def reference(member: Member, names: Names, case: Case) -> object:
         "list": MemberListRequest,
     }
     request: Request = requests[name]()
-    member.ask(request, 0)
+    return request
+
+
+def real(client: Client, names: Names, case: Case) -> object:
+    """What the running server says: the refusal, or what is left when ids and places are taken out."""
+    try:
+        return shape(names, client.call(request_of(names, case)))
+    except Failed as refused:
+        return refused.code, str(refused)
+
+
+def reference(member: Member, names: Names, case: Case) -> object:
+    """What impl/etcd says, in the same words."""
+    member.ask(request_of(names, case), 0)
     member.settle(0)
     [(_, answer)] = member.take_answers()
-    if isinstance(answer, StoreError):
-        return answer.code, answer.text
-    if isinstance(request, MemberAddRequest):
-        names.ids[NEW] = answer.member.id  # type: ignore[union-attr]
+    return (answer.code, answer.text) if isinstance(answer, StoreError) else shape(names, answer)
+
+
+def shape(names: Names, answer: Any) -> object:
+    if hasattr(answer, "member"):
+        names.ids[NEW] = answer.member.id
     there = getattr(answer, "members", ())
     alarms = [(each.member_id, AlarmType(each.alarm).name) for each in getattr(answer, "alarms", ())]
     return sorted((each.is_started, each.is_learner, len(each.peer_urls)) for each in there), alarms
@@ -149,11 +131,11 @@ def test_who_is_refused_is_so_for_the_same_reason() -> None:
     assert BINARY is not None
     never_mended = version_of(BINARY).startswith("3.4.")
     ours, own = alone(Bugs(updated_learner_forgotten=never_mended)), Names(1, "http://m1:2380")
-    with running(BINARY, 1, IMPATIENT) as cluster, cluster.members[0].gateway() as gateway:
-        [first] = gateway.call("cluster/member/list", {})["members"]
-        names = Names(int(first["ID"]), first["peerURLs"][0])
+    with running(BINARY, 1, IMPATIENT) as cluster, cluster.members[0].client() as client:
+        [first] = client.call(MemberListRequest()).members
+        names = Names(first.id, first.peer_urls[0])
         for case in CASES:
-            assert reference(ours, own, case) == real(gateway, names, case), case
+            assert reference(ours, own, case) == real(client, names, case), case
 
 
 def test_the_cases_are_refused_for_all_reasons_that_one_member_has() -> None:

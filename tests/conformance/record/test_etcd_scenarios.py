@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.record.etcd.answers import ask
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS, put_without_previous
 from kubeproof.conformance.record.etcd.server import Cluster, running, version_of
 from kubeproof.conformance.run.limits import Limits
@@ -36,9 +35,9 @@ def test_a_finding_shows_where_it_is_said_to(name: str, tmp_path: Path) -> None:
 def test_one_transaction_takes_a_cluster_away() -> None:
     """Who has not yet heard that the entry is committed lives on, alone."""
     assert BINARY is not None
-    with running(BINARY, 3, IMPATIENT) as cluster, cluster.members[0].gateway() as gateway:
+    with running(BINARY, 3, IMPATIENT) as cluster, cluster.members[0].client() as client:
         for step in put_without_previous:
-            ask(gateway, *step)
+            client.ask(*step)
         assert loses_its_majority(cluster)
 
 

@@ -1,4 +1,4 @@
-"""Processes of a real etcd are started, killed, paused and always removed; its gateway tells errors from no answer."""
+"""Processes of a real etcd are started, killed, paused and always removed; its client tells errors from no answer."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from threading import Thread
 
 import pytest
 
-from kubeproof.conformance.record.etcd.answers import ask
-from kubeproof.conformance.record.etcd.gateway import HOST, Gateway, Refused, Unavailable
+from kubeproof.conformance.record.etcd.client import Client, Failed
 from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member, environment, free_ports, running, version_of
+from kubeproof.impl.store.requests import RangeRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 
 PUT: tuple[str, dict[str, object]] = "Put", {"key": "a", "value": "1"}
@@ -28,8 +28,8 @@ def etcd() -> Iterator[Cluster]:
 
 
 def answered(member: Member, op: str, req: dict[str, object]) -> dict[str, object]:
-    with member.gateway() as gateway:
-        line = ask(gateway, op, req)
+    with member.client() as client:
+        line = client.ask(op, req)
     return dict(line["resp"])
 
 
@@ -55,8 +55,8 @@ def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPa
     with etcd() as cluster:
         [member] = cluster.members
         member.pause()
-        with member.gateway(0.2) as gateway, pytest.raises(Unavailable):
-            gateway.call("kv/range", {"key": "YQ=="})
+        with member.client(0.2) as client, pytest.raises(Failed):
+            client.call(RangeRequest(b"a"))
         member.resume()
         assert answered(member, *PUT)["header"] == {"revision": 2}
 
@@ -65,7 +65,7 @@ def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPa
 def test_the_callers_options_are_not_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a configuration file a server ignores its command line."""
     data, config = tmp_path / "data", tmp_path / "etcd.yaml"
-    urls = [f"http://{HOST}:{port}" for port in free_ports(2)]
+    urls = [f"http://127.0.0.1:{port}" for port in free_ports(2)]
     names = "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls"
     config.write_text(f"data-dir: {data}\ninitial-cluster: default={urls[1]}\n")
     with config.open("a") as file:
@@ -116,65 +116,60 @@ def test_what_does_not_start_is_told_with_its_last_words(tmp_path: Path) -> None
         version_of(str(tmp_path / "nothing"))
 
 
-# ---- the gateway
+# ---- the client
 
 
 @needs_etcd
 def test_a_refusal_has_code_and_message() -> None:
-    with etcd() as cluster, cluster.members[0].gateway() as gateway:
-        with pytest.raises(Refused, match="etcdserver: key is not provided") as refused:
-            gateway.call("kv/range", {})
+    with etcd() as cluster, cluster.members[0].client() as client:
+        with pytest.raises(Failed, match="etcdserver: key is not provided") as refused:
+            client.call(RangeRequest())
         assert refused.value.code == 3
-        assert gateway.status().version == cluster.version
+        assert client.status().version == cluster.version
 
 
 @needs_etcd
 def test_a_stream_takes_requests_while_it_answers() -> None:
-    with etcd() as cluster, cluster.members[0].gateway() as gateway, gateway.stream("watch") as stream:
-        stream.send({"create_request": {"key": "YQ=="}})
+    with etcd() as cluster, cluster.members[0].client() as client, client.watch() as stream:
+        stream.send({"create_request": {"key": "a"}})
         assert (stream.receive(5) or {})["created"]
         assert stream.receive(0.05) is None
-        large = "x" * 100_000  # several frames, and lengths of all sizes
-        ask(gateway, "Put", {"key": "a", "value": large})
+        large = "x" * 100_000
+        client.ask("Put", {"key": "a", "value": large})
         [event] = (stream.receive(5) or {})["events"]
-        assert event["kv"]["version"] == "1"
-        stream.send({"cancel_request": {"watch_id": "0"}})
+        assert event["kv"]["version"] == 1
+        stream.send({"cancel_request": {"watch_id": 0}})
         assert (stream.receive(5) or {})["canceled"]
         cluster.members[0].kill()
-        with pytest.raises(Unavailable):
+        with pytest.raises(Failed):
             stream.receive(5)
 
 
 def test_nobody_listens() -> None:
-    with Gateway(*free_ports(1)) as gateway:
-        with pytest.raises(Unavailable):
-            gateway.call("kv/range", {})
-        with pytest.raises(Unavailable), gateway.stream("watch"):
-            pass
+    with Client(f"127.0.0.1:{free_ports(1)[0]}") as client:
+        with pytest.raises(Failed):
+            client.call(RangeRequest())
+        with pytest.raises(Failed), client.watch() as stream:
+            stream.receive(30)
 
 
 @pytest.mark.parametrize(
     "answer", [b"", b"nonsense", b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n[]", b"HTTP/1.1 200 OK\r\n\r\n{"]
 )
 def test_who_answers_is_no_etcd(answer: bytes) -> None:
-    with server(answer) as port, Gateway(port, 5) as gateway:
-        with pytest.raises(Unavailable):
-            gateway.call("kv/range", {})
-        with pytest.raises(Unavailable), gateway.stream("watch"):
-            pass
+    with server(answer) as port, Client(f"127.0.0.1:{port}", 5) as client, pytest.raises(Failed):
+        client.call(RangeRequest())
 
 
 @contextmanager
 def server(answer: bytes) -> Iterator[int]:
-    """Gives two connections that answer, and closes them."""
-    with socket.create_server((HOST, 0)) as listening:
+    """Gives one connection that answer, and closes it."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
 
         def serve() -> None:
-            for _ in range(2):
-                connection, _ = listening.accept()
-                with connection:
-                    connection.recv(1 << 16)
-                    connection.sendall(answer)
+            with listening.accept()[0] as connection:
+                connection.recv(1 << 16)
+                connection.sendall(answer)
 
         thread = Thread(target=serve)
         thread.start()

@@ -16,7 +16,6 @@ from kubeproof.conformance.record.etcd.command import record_running
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.run.limits import Limits
 
-pytest.importorskip("grpc")
 KINE = shutil.which("kine")
 
 

@@ -14,12 +14,11 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record_running
-from kubeproof.conformance.record.etcd.endpoint import Endpoint
+from kubeproof.conformance.record.etcd.endpoint import Security, connect
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.run.limits import Limits
 
-pytest.importorskip("grpc")
 KUBEPROOF = Path(sys.executable).with_name("kubeproof")
 
 
@@ -39,13 +38,14 @@ def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:
 
     def recorded(path: str) -> int:
         with open(path, "wb") as file:
-            return record_endpoint(url, Plan(clients=3, operations=120), file)["invoke"]
+            return record_endpoint(url, Plan(clients=3, operations=120), file, Security())["invoke"]
 
     with ThreadPoolExecutor() as threads:
         assert [*threads.map(recorded, paths)] == [120, 120]
     for path in paths:
         assert (check_file(path, None, Limits()).verdict, check_file(path, None, Limits()).message) == ("holds", "")
-    left = Endpoint(url, 5).ask("Range", {"key": "/kubeproof/", "range_end": "/kubeproof0"})
+    with connect(url, Security(), 5) as client:
+        left = client.ask("Range", {"key": "/kubeproof/", "range_end": "/kubeproof0"})
     assert "kvs" not in left["resp"]
 
     lines = Path(paths[0]).read_text().splitlines()

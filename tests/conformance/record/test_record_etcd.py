@@ -17,7 +17,6 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.record.etcd.answers import ask
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record
 from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answers, record_run
 from kubeproof.conformance.record.etcd.server import running
@@ -64,8 +63,8 @@ def test_an_altered_answer_is_violated(answers: list[str], tmp_path: Path) -> No
 def test_answers_of_a_server_that_was_in_use_are_invalid(tmp_path: Path) -> None:
     assert BINARY is not None
     traffic = Traffic(seed=7, client=0)
-    with running(BINARY) as cluster, cluster.members[0].gateway() as gateway:
-        exchanged = [ask(gateway, *traffic.next()) for _ in range(60)]
+    with running(BINARY) as cluster, cluster.members[0].client() as client:
+        exchanged = [client.ask(*traffic.next()) for _ in range(60)]
     lines = [
         {"meta": {"server": cluster.version, "operations": 30}},
         *({"i": n, **line} for n, line in enumerate(exchanged[30:])),

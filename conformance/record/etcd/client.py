@@ -1,0 +1,241 @@
+"""A client of etcd's gRPC API (api/etcdserverpb/rpc.proto), which kine and Xline have, too.
+
+`call` takes messages. `ask` and watch streams take the JSON of recorded answers (docs/recorded-answers.md).
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from queue import Empty, SimpleQueue
+from threading import Thread
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.answers.convert import request_of, watch_request_of
+from kubeproof.conformance.systems.store.answers.writing import as_json
+from kubeproof.impl.etcd import requests as etcd
+from kubeproof.impl.etcd.protobuf import decode, encode, encode_alternative
+from kubeproof.impl.store import requests as store
+
+# gRPC reads these when it is loaded. It would print each failed handshake, and a note whenever a member is started.
+os.environ.setdefault("GRPC_VERBOSITY", "NONE")
+os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
+
+import grpc
+
+JSON = dict[str, Any]
+
+REQUEST_S = 10.0
+DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAVAILABLE, UNAUTHENTICATED = 4, 7, 14, 16
+NO_AUTHENTICATION = "etcdserver: authentication is not enabled"
+OPTIONS = {
+    "grpc.enable_retries": 0,  # a request that is recorded once must be sent once
+    "grpc.enable_http_proxy": 0,
+    "grpc.max_receive_message_length": -1,
+    "grpc.initial_reconnect_backoff_ms": 100,
+    "grpc.max_reconnect_backoff_ms": 100,
+    "grpc.use_local_subchannel_pool": 1,  # each client has a connection of its own
+}
+
+
+class User(NamedTuple):
+    """AuthenticateRequest."""
+
+    name: str = ""
+    password: str = ""
+
+
+class _Token(NamedTuple):
+    """AuthenticateResponse."""
+
+    header: store.ResponseHeader | None = None
+    token: str = ""
+
+
+class _Identified(NamedTuple):
+    """StatusResponse, with the ids in its header."""
+
+    header: etcd.MemberHeader | None = None
+    version: str = ""
+    db_size: int = 0
+    leader: int = 0
+
+
+METHODS: dict[type[Any], tuple[str, Any]] = {
+    store.RangeRequest: ("KV/Range", store.RangeResponse),
+    store.PutRequest: ("KV/Put", store.PutResponse),
+    store.DeleteRangeRequest: ("KV/DeleteRange", store.DeleteRangeResponse),
+    store.TxnRequest: ("KV/Txn", store.TxnResponse),
+    store.CompactionRequest: ("KV/Compact", store.CompactionResponse),
+    store.LeaseGrantRequest: ("Lease/LeaseGrant", store.LeaseGrantResponse),
+    store.LeaseRevokeRequest: ("Lease/LeaseRevoke", store.LeaseRevokeResponse),
+    store.LeaseKeepAliveRequest: ("Lease/LeaseKeepAlive", store.LeaseKeepAliveResponse),
+    store.LeaseTimeToLiveRequest: ("Lease/LeaseTimeToLive", store.LeaseTimeToLiveResponse),
+    store.LeaseLeasesRequest: ("Lease/LeaseLeases", store.LeaseLeasesResponse),
+    etcd.MemberAddRequest: ("Cluster/MemberAdd", etcd.MemberAddResponse),
+    etcd.MemberRemoveRequest: ("Cluster/MemberRemove", etcd.MembersResponse),
+    etcd.MemberUpdateRequest: ("Cluster/MemberUpdate", etcd.MembersResponse),
+    etcd.MemberPromoteRequest: ("Cluster/MemberPromote", etcd.MembersResponse),
+    etcd.MemberListRequest: ("Cluster/MemberList", etcd.MembersResponse),
+    etcd.AlarmRequest: ("Maintenance/Alarm", etcd.AlarmResponse),
+    etcd.StatusRequest: ("Maintenance/Status", _Identified),
+    etcd.MoveLeaderRequest: ("Maintenance/MoveLeader", etcd.MoveLeaderResponse),
+    User: ("Auth/Authenticate", _Token),
+}
+"""By the type of a request, its method and the type of its response."""
+_STEPS = {"create_request": recorded.Create, "cancel_request": recorded.Cancel, "progress_request": recorded.Progress}
+
+
+class Failed(Exception):
+    """The error of a server or of the connection, with its gRPC code."""
+
+    def __init__(self, code: int, message: str) -> None:
+        super().__init__(message)
+        self.code = code
+
+
+class Tls(NamedTuple):
+    """The authority of the server, and the key and certificate of the client, as PEM. The default authorities are gRPC's."""
+
+    authority: bytes | None = None
+    key: bytes | None = None
+    certificate: bytes | None = None
+
+
+class Status(NamedTuple):
+    """The status of a member. An id of 0 is none."""
+
+    cluster: int
+    member: int
+    leader: int
+    version: str
+
+
+class Client:
+    """A connection to HOST:PORT, which threads may share. It is opened again when it breaks."""
+
+    def __init__(self, address: str, limit_s: float = REQUEST_S, tls: Tls | None = None, user: User | None = None) -> None:
+        target, options = f"dns:///{address}", [*OPTIONS.items()]
+        if tls is None:
+            self._channel = grpc.insecure_channel(target, options)
+        else:
+            self._channel = grpc.secure_channel(target, grpc.ssl_channel_credentials(*tls), options)
+        self._limit_s, self._user = limit_s, user
+        self._metadata: tuple[tuple[str, str], ...] = ()
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._channel.close()
+
+    def call(self, request: Any) -> Any:
+        """Send a request, and return its response. Raises Failed."""
+        if self._user is None:
+            return self._call(request, ())
+        if self._metadata:
+            try:
+                return self._call(request, self._metadata)
+            except Failed as failure:
+                if failure.code != UNAUTHENTICATED:  # otherwise the token has expired, and nothing was applied
+                    raise
+        self._log_in(self._user)
+        return self._call(request, self._metadata)
+
+    def ask(self, op: str, req: JSON) -> JSON:
+        """Send a request. Returns a line of recorded answers: `op`, `req`, and `resp` or `err`."""
+        line: JSON = {"op": op, "req": req}
+        try:
+            line["resp"] = as_json(self.call(request_of(msgspec.convert(line, recorded.Exchange))))
+        except Failed as failure:
+            # Recorded answers have one code for all requests without a response.
+            code = UNAVAILABLE if failure.code == DEADLINE_EXCEEDED else failure.code
+            return line | {"err": {"code": code, "msg": str(failure)}}
+        if op == "LeaseGrant" and not req.get("ID"):
+            line["server_chose_id"] = True
+        if op == "LeaseTimeToLive" and "keys" in line["resp"]:
+            line["resp"]["keys"].sort()
+        return line
+
+    def status(self) -> Status:
+        """Get the member's ids, leader and version. Raises Failed."""
+        header, version, _, leader = self.call(etcd.StatusRequest())
+        return Status(header.cluster_id, header.member_id, leader, version)
+
+    @contextmanager
+    def watch(self) -> Iterator[Stream]:
+        """Open a watch stream."""
+        stream = Stream(self._channel, self._metadata)
+        try:
+            yield stream
+        finally:
+            stream.close()
+
+    def _log_in(self, user: User) -> None:
+        try:
+            self._metadata = (("token", self._call(user, ()).token),)
+        except Failed as failure:
+            if str(failure) != NO_AUTHENTICATION:
+                raise
+            self._user = None  # as etcdctl does
+
+    def _call(self, request: Any, metadata: tuple[tuple[str, str], ...]) -> Any:
+        method, response = METHODS[type(request)]
+        if isinstance(request, store.LeaseKeepAliveRequest):  # its method is a stream, here of one request and one response
+            kind, argument = self._channel.stream_unary, iter([request])
+        else:
+            kind, argument = self._channel.unary_unary, request
+        try:
+            return kind(f"/etcdserverpb.{method}", encode, partial(decode, response))(argument, self._limit_s, metadata)
+        except grpc.RpcError as error:
+            raise _failure(error) from None
+
+
+class Stream:
+    """Both directions of a watch stream."""
+
+    def __init__(self, channel: Any, metadata: tuple[tuple[str, str], ...]) -> None:
+        self._requests: SimpleQueue[store.WatchRequest | None] = SimpleQueue()
+        self._responses: SimpleQueue[JSON | Failed] = SimpleQueue()
+        method = channel.stream_stream("/etcdserverpb.Watch/Watch", encode_alternative, partial(decode, store.WatchResponse))
+        self._call = method(iter(self._requests.get, None), metadata=metadata)
+        self._reader = Thread(target=self._read, daemon=True)  # gRPC cannot wait for a response with a time limit
+        self._reader.start()
+
+    def send(self, req: JSON) -> None:
+        """Send a `create_request`, a `cancel_request` or a `progress_request`."""
+        [(name, fields)] = req.items()
+        self._requests.put(watch_request_of(msgspec.convert({"req": fields} if name != "progress_request" else {}, _STEPS[name])))
+
+    def receive(self, limit_s: float) -> JSON | None:
+        """Wait for the next response; None if the time is up. Raises Failed if the stream has ended."""
+        try:
+            response = self._responses.get(timeout=limit_s)
+        except Empty:
+            return None
+        if isinstance(response, Failed):
+            raise response
+        return response
+
+    def close(self) -> None:
+        """End the stream."""
+        self._requests.put(None)
+        self._call.cancel()
+        self._reader.join()
+
+    def _read(self) -> None:
+        try:
+            for response in self._call:
+                self._responses.put(as_json(response))
+            self._responses.put(Failed(UNAVAILABLE, "the server has ended the stream"))
+        except grpc.RpcError as error:
+            self._responses.put(_failure(error))
+
+
+def _failure(error: Any) -> Failed:
+    return Failed(error.code().value[0], error.details() or "")
