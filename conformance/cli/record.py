@@ -6,6 +6,8 @@ import click
 
 from kubeproof.conformance.report.results import printable
 
+YEAR_S = 365 * 24 * 3600
+
 
 @click.group()
 def record() -> None:
@@ -16,6 +18,10 @@ def record() -> None:
 @click.option("--out", metavar="FILE", required=True, help="The file to write, or - for standard output.")
 @click.option("--etcd", "binary", metavar="BINARY", help="The etcd to start. Default: the installed one.")
 @click.option("--endpoint", metavar="URL", help="Record this running store instead, under a key prefix of its own.")
+@click.option("--cacert", metavar="FILE", help="With --endpoint: the authority of the server's certificate.")
+@click.option("--cert", metavar="FILE", help="With --endpoint: the client's certificate.")
+@click.option("--key", metavar="FILE", help="With --endpoint: the key of that certificate.")
+@click.option("--user", metavar="NAME[:PASSWORD]", help="With --endpoint: the user. Without a password, it is asked for.")
 @click.option("--members", type=click.IntRange(1, 9), default=1, show_default=True, metavar="N")
 @click.option("--clients", type=click.IntRange(1, 100), default=1, show_default=True, metavar="N")
 @click.option(
@@ -34,6 +40,10 @@ def record_etcd(
     out: str,
     binary: str | None,
     endpoint: str | None,
+    cacert: str | None,
+    cert: str | None,
+    key: str | None,
+    user: str | None,
     members: int,
     clients: int,
     operations: int,
@@ -54,15 +64,22 @@ def record_etcd(
       kubeproof record etcd --out mine.ndjson --endpoint http://127.0.0.1:2379 --clients 4
       kubeproof record etcd --out case.ndjson --scenario two-changes-open-range
     """
+    from kubeproof.conformance.record.etcd.client import User
     from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record, record_running
+    from kubeproof.conformance.record.etcd.endpoint import Security
     from kubeproof.conformance.record.etcd.record import Plan
     from kubeproof.conformance.record.output import is_standard_output
 
     plan = Plan(members, clients, operations, seed, tuple(filter(None, faults.split(","))))
     if endpoint and (binary or scenario or faults or members > 1 or format_ != "run"):
-        raise click.UsageError("--endpoint goes with --out, --clients, --operations and --seed only")
+        raise click.UsageError("--endpoint goes with --out, --clients, --operations, --seed and credentials only")
+    if not endpoint and (cacert or cert or key or user):
+        raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
+    if user and ":" not in user:
+        user += ":" + click.prompt("Password", hide_input=True, err=True)
+    security = Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
     try:
-        done = record_running(endpoint, plan, out) if endpoint else record(binary, plan, format_, scenario, out)
+        done = record_running(endpoint, plan, out, security) if endpoint else record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:
         raise click.ClickException(str(problem)) from None
     click.echo(f"{printable(out)}: {done.text}", err=is_standard_output(out))
@@ -70,32 +87,42 @@ def record_etcd(
 
 
 @record.command("kubernetes")
-@click.option("--kubeconfig", metavar="FILE", required=True, help="The cluster, and the credentials for it.")
+@click.option("--kubeconfig", metavar="FILE", help="The cluster, and the credentials for it. Default: as for kubectl.")
+@click.option("--context", "contexts", metavar="NAME", multiple=True, help="The context of an API server; repeatable.")
 @click.option("--out", metavar="DIR", required=True, help="The folder to write, with a file for each API server.")
 @click.option("--seconds", type=click.FloatRange(min=0), metavar="S", help="Stop after S seconds. Default: at Ctrl-C or SIGTERM.")
-def record_control_plane(kubeconfig: str, out: str, seconds: float | None) -> int:
-    """Record what every API server of a running cluster shows, without changing anything.
+@click.option("--all-fields", is_flag=True, help="Keep whole objects, also the values of env, for your own invariants.")
+def record_control_plane(
+    kubeconfig: str | None, contexts: tuple[str, ...], out: str, seconds: float | None, all_fields: bool
+) -> int:
+    """Record what the API servers of a running cluster show, without changing anything.
 
-    The servers are those of the current context, and of other contexts with the same certificate authority. Pods, nodes, Leases,
-    events and other objects are listed and watched; Secrets and ConfigMaps are not.
+    The server is that of the current context, or one for each --context. Pods, nodes, Leases, events and other objects are listed
+    and watched; Secrets and ConfigMaps are not. Only the fields that `kubeproof check` needs are kept.
 
     \b
-    Example:
-      kubeproof record kubernetes --kubeconfig config --out recorded --seconds 600
+    Examples:
+      kubeproof record kubernetes --out recorded --seconds 600
+      kubeproof record kubernetes --out recorded --context master-1 --context master-2
       kubeproof check recorded
     """
     from kubeproof.conformance.record.kubernetes.watches import record
 
-    done = record(kubeconfig, out, seconds)
+    if seconds is not None and not seconds < YEAR_S:
+        raise click.BadParameter("expected less than a year", param_hint="--seconds")
+    done = record(kubeconfig, out, seconds, contexts, all_fields=all_fields)
+    for gap in done.gaps:
+        click.echo(f"Warning: {printable(gap)}", err=True)
     click.echo(f"{printable(out)}: {done.lines:,} lines from {', '.join(map(printable, done.servers))}")
     return 0
 
 
 @record.command("kubernetes-answers")
 @click.option("--kubeconfig", metavar="FILE", required=True, help="The test server, and the credentials for it.")
+@click.option("--context", metavar="NAME", help="The context to use. Default: the current one.")
 @click.option("--story", metavar="FILE", help="The recording whose requests are sent. Default: everyday requests.")
 @click.option("--out", metavar="FILE", default="-", help="The file to write. Default: standard output.")
-def record_kubernetes(kubeconfig: str, story: str | None, out: str) -> int:
+def record_kubernetes(kubeconfig: str, context: str | None, story: str | None, out: str) -> int:
     """Record how a Kubernetes API server answers the requests of another recording.
 
     The requests are sent to the server of the kubeconfig's current context, with a namespace of their own, and everything that
@@ -109,6 +136,6 @@ def record_kubernetes(kubeconfig: str, story: str | None, out: str) -> int:
     from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
     from kubeproof.conformance.record.output import is_standard_output
 
-    done = record(kubeconfig, story or EVERYDAY, out)
+    done = record(kubeconfig, story or EVERYDAY, out, context)
     click.echo(f"{printable(out)}: {done.requests:,} requests to {done.server}", err=is_standard_output(out))
     return 0

@@ -4,22 +4,29 @@ from __future__ import annotations
 
 import json
 import re
-import socket
 import time
+import warnings
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import suppress
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from contextlib import contextmanager, suppress
 from threading import Thread
 from typing import Any, NamedTuple
+from urllib.parse import unquote, urlsplit
 
-from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+import urllib3
+from urllib3 import BaseHTTPResponse, HTTPHeaderDict, PoolManager, ProxyManager
+from urllib3.contrib.socks import SOCKSProxyManager
+from urllib3.exceptions import HTTPError, InsecureRequestWarning
+
+from kubeproof.conformance.record.kubernetes.kubeconfig import Access, Settings
 from kubeproof.conformance.run.verdict import InvalidInput
 
-LIMIT_S = 60
+TIMEOUT = urllib3.Timeout(connect=10, read=75)
+"""Servers end a request after a minute, and send a bookmark on a watch each minute."""
 IDLE_S = 1
 """Servers may close a connection that has been idle for longer."""
 QUIET_S = 0.6
 """A watch that has been silent for so long has no more events of earlier requests."""
+UNAUTHORIZED = 401
 
 
 class Answer(NamedTuple):
@@ -35,94 +42,135 @@ class Client:
 
     def __init__(self, access: Access, read: Callable[[str], str] = str) -> None:
         self._access, self._read = access, read
-        self._connection = self._connected()
+        self._settings = access.settings()
+        self._pools = _pools(self._settings)
+        self._response: BaseHTTPResponse | None = None
         self._last = 0.0
 
     def close(self) -> None:
-        """Close the connection."""
-        self._connection.close()
+        """Close the connection. The next request opens it again."""
+        if self._response is not None:
+            self._response.close()
+        self._pools.connection_from_url(self._access.url).close()
+        self._pools.clear()
+
+    def interrupt(self) -> None:
+        """End the reading of a response in another thread."""
+        if (response := self._response) is not None:
+            with suppress(OSError, ValueError, RuntimeError):  # it has just ended
+                response.shutdown()
 
     def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None) -> Answer:
         """Send a request. The body of the answer to a watch is the list of its events. Raises InvalidInput."""
-        if time.monotonic() - self._last > IDLE_S:
-            self._connection.close()  # the request opens it again
-        try:
-            response = self._sent(self._connection, method, path, headers, body)
+        with self.request(method, path, headers, body) as response:
             text = self._read(response.read().decode("utf-8", "replace"))
-        except (OSError, HTTPException) as problem:
-            self._connection.close()
-            raise self.no_answer(f"{method} {path}", problem) from None
-        self._last = time.monotonic()
-        warnings = [re.sub(r"\\(.)", r"\1", each.partition('"')[2][:-1]) for each in response.headers.get_all("Warning", [])]
-        if response.status == 200 and re.search(r"[?&]watch=(1|true)\b", path):
-            return Answer(200, [json.loads(line) for line in text.splitlines()], tuple(warnings))
-        is_json = "json" in response.headers.get("Content-Type", "")
-        return Answer(response.status, json.loads(text) if is_json and text else text or None, tuple(warnings))
+            notes = tuple(re.sub(r"\\(.)", r"\1", each.partition('"')[2][:-1]) for each in response.headers.getlist("Warning"))
+            if response.status == 200 and re.search(r"[?&]watch=(1|true)\b", path):
+                return Answer(200, [json.loads(line) for line in text.splitlines()], notes)
+            is_json = "json" in response.headers.get("Content-Type", "")
+            return Answer(response.status, json.loads(text) if is_json and text else text or None, notes)
 
     def watch(self, path: str, headers: Mapping[str, str]) -> Watch:
         """Open a watch on a connection of its own. Raises InvalidInput."""
-        connection = self._connected()
-        try:
-            return Watch(connection, self._sent(connection, "GET", path, headers, None), self._read)
-        except (OSError, HTTPException) as problem:
-            connection.close()
-            raise self.no_answer(f"GET {path}", problem) from None
+        client = Client(self._access)
+        with client._failures(f"GET {path}"):
+            return Watch(client, client._open("GET", path, headers, None), self._read)
 
-    def interrupt(self) -> None:
-        """End the request that waits for its answer in another thread."""
-        if (connection := self._connection.sock) is not None:
-            with suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
+    @contextmanager
+    def request(
+        self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None
+    ) -> Iterator[BaseHTTPResponse]:
+        """Send a request, whose response is read in the block. Raises InvalidInput if the connection or the JSON breaks."""
+        with self._failures(f"{method} {path}"):
+            response = self._open(method, path, headers, body)
+            try:
+                yield response
+            finally:
+                response.close()  # this keeps the connection if all was read
+                self._last = time.monotonic()
 
-    def lines(self, path: str) -> Iterator[bytes]:
-        """The lines of a watch as they arrive, on the connection of this client. Raises InvalidInput if it cannot be opened."""
-        try:
-            response = self._sent(self._connection, "GET", path, {"Accept": "application/json"}, None)
-            if response.status != 200:
-                raise self.no_answer(f"GET {path}", HTTPException(f"status {response.status}"))
-            while line := response.readline():
-                yield line
-        except (OSError, HTTPException, ValueError, AttributeError) as problem:  # the last two if it is closed meanwhile
-            raise self.no_answer(f"GET {path}", problem) from None
-        finally:
-            self._connection.close()
-
-    def no_answer(self, request: str, problem: Exception) -> InvalidInput:
-        """The server does not answer."""
-        reason = getattr(problem, "strerror", None) or str(problem) or type(problem).__name__
-        return InvalidInput(self._access.url.geturl(), None, f"no answer to {request}: {reason}")
-
-    def _connected(self) -> HTTPConnection:
-        host, port, context = self._access.url.hostname or "", self._access.url.port, self._access.context
-        if context:
-            return HTTPSConnection(host, port, timeout=LIMIT_S, context=context)
-        return HTTPConnection(host, port, timeout=LIMIT_S)
+    def _open(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> BaseHTTPResponse:
+        response = self._sent(self._access.settings(), method, path, headers, body)
+        if response.status == UNAUTHORIZED and "Authorization" not in headers:  # a token may have been rotated
+            response.close()
+            response = self._sent(self._access.settings(rejected=self._settings), method, path, headers, body)
+        return response
 
     def _sent(
-        self, connection: HTTPConnection, method: str, path: str, headers: Mapping[str, str], body: bytes | None
-    ) -> HTTPResponse:
-        connection.request(
-            method, self._access.url.path.rstrip("/") + path, body, {"User-Agent": "kubeproof", **self._access.headers, **headers}
+        self, settings: Settings, method: str, path: str, headers: Mapping[str, str], body: bytes | None
+    ) -> BaseHTTPResponse:
+        if settings is not self._settings or time.monotonic() - self._last > IDLE_S:
+            self.close()
+            self._settings, self._pools = settings, _pools(settings)
+        all_headers = HTTPHeaderDict([("User-Agent", "kubeproof"), *settings.headers])
+        all_headers.update(headers)
+        pool = self._pools.connection_from_url(settings.url)
+        # Only a proxy without a tunnel gets the whole URL. The manager's own method would also resolve `..` in the path.
+        is_forwarded = isinstance(self._pools, ProxyManager) and settings.tls is None
+        target = (settings.url if is_forwarded else urlsplit(settings.url).path) + path
+        self._response = pool.urlopen(
+            method, target, body, all_headers, redirect=False, assert_same_host=False, preload_content=False
         )
-        return connection.getresponse()
+        return self._response
+
+    @contextmanager
+    def _failures(self, request: str) -> Iterator[None]:
+        try:
+            yield
+        except (OSError, HTTPError, ValueError, RecursionError) as problem:
+            self.close()
+            raise InvalidInput(self._access.url, None, f"no answer to {request}: {_reason(problem)}") from None
+
+
+def _pools(settings: Settings) -> PoolManager:
+    """Nothing is sent twice, no redirect is followed, and the only proxy is that of the kubeconfig."""
+    options: dict[str, Any] = {"timeout": TIMEOUT, "retries": False}
+    if settings.tls is not None:
+        options |= {"ssl_context": settings.tls, "cert_reqs": settings.tls.verify_mode, "server_hostname": settings.server_name}
+        if not settings.tls.check_hostname:  # the kubeconfig has asked for it
+            warnings.simplefilter("ignore", InsecureRequestWarning)
+    if not settings.proxy:
+        return PoolManager(**options)
+    proxy = urlsplit(settings.proxy)
+    if proxy.scheme == "socks5":  # with "h" the proxy resolves the name, as it does for kubectl
+        return SOCKSProxyManager(proxy._replace(scheme="socks5h").geturl(), **options)
+    user = unquote(f"{proxy.username}:{proxy.password or ''}") if proxy.username else None
+    return ProxyManager(settings.proxy, proxy_headers=urllib3.make_headers(proxy_basic_auth=user), **options)
+
+
+def _reason(problem: BaseException) -> str:
+    """The text of the first cause: urllib3's own errors name its objects."""
+    while cause := problem.__cause__ or next((each for each in problem.args if isinstance(each, Exception)), None):
+        problem = cause
+    return getattr(problem, "strerror", None) or str(problem) or type(problem).__name__
+
+
+def lines_of(response: BaseHTTPResponse) -> Iterator[bytes]:
+    """The whole lines of a response, as they arrive."""
+    begun: list[bytes] = []
+    while chunk := response.read1(1 << 16):
+        *ends, rest = chunk.split(b"\n")
+        for end in ends:
+            yield b"".join([*begun, end])
+            begun = []
+        begun.append(rest)
 
 
 class Watch(Thread):
     """A watch that stays open while other requests are sent."""
 
-    def __init__(self, connection: HTTPConnection, response: HTTPResponse, read: Callable[[str], str]) -> None:
+    def __init__(self, client: Client, response: BaseHTTPResponse, read: Callable[[str], str]) -> None:
         super().__init__(daemon=True)
         self.code = response.status
-        self._connection, self._response, self._read = connection, response, read
-        self._socket = connection.sock
+        self._client, self._response, self._read = client, response, read
         self._events: list[Any] = []
         self._last = time.monotonic()
         self.start()
 
     def run(self) -> None:
         """Read events until the connection is closed."""
-        with suppress(OSError, HTTPException, ValueError, AttributeError):
-            while line := self._response.readline():
+        with suppress(OSError, HTTPError, ValueError):
+            for line in lines_of(self._response):
                 self._events.append(json.loads(self._read(line.decode())))
                 self._last = time.monotonic()
 
@@ -131,8 +179,7 @@ class Watch(Thread):
         begun = time.monotonic()
         while self.is_alive() and time.monotonic() - max(self._last, begun) < QUIET_S:
             time.sleep(QUIET_S / 10)
-        with suppress(OSError):
-            self._socket.shutdown(socket.SHUT_RDWR)  # the thread reads no more
+        self._client.interrupt()
         self.join()
-        self._connection.close()
+        self._client.close()
         return self._events

@@ -40,9 +40,9 @@ class Recorded(NamedTuple):
     requests: int
 
 
-def record(kubeconfig: str, path: str, out: str) -> Recorded:
+def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> Recorded:
     """Write the answers of the server that a kubeconfig names to the file `out`. Raises InvalidInput."""
-    story, access = read_story(path), read_kubeconfig(kubeconfig)
+    story, access = read_story(path), read_kubeconfig(kubeconfig, context)
     name = "".join(SystemRandom().choices(LETTERS, k=len(story.namespace)))  # as long, for what depends on lengths
     try:
         with ended_by_signals(), open_output(out) as file:
@@ -57,7 +57,7 @@ def record(kubeconfig: str, path: str, out: str) -> Recorded:
                     player.end()
     except CannotBeWritten as problem:
         raise InvalidInput("--out", None, str(problem)) from None
-    return Recorded(access.url.geturl(), len(story.lines))
+    return Recorded(access.url, len(story.lines))
 
 
 class Player:
@@ -65,7 +65,7 @@ class Player:
 
     def __init__(self, access: Access, namespace: str, name: str) -> None:
         self.client = Client(access, lambda text: text.replace(name, namespace))
-        self._server, self._namespace, self._name = access.url.geturl(), namespace, name
+        self._server, self._namespace, self._name = access.url, namespace, name
         self.answers: dict[int, Answer] = {}
         self._cleanup = Cleanup(Client(access))
         self._watches: dict[str, Watch] = {}

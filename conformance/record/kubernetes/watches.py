@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-import json
+import os
 import time
-from collections.abc import Iterable, Mapping
-from contextlib import ExitStack
-from datetime import UTC, datetime
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, closing, suppress
+from functools import partial
 from io import FileIO
 from pathlib import Path
-from threading import Event, Lock, Thread
+from queue import Empty, SimpleQueue
+from threading import Lock, Thread
 from typing import Any, NamedTuple
+
+import msgspec
 
 from kubeproof.conformance.record.interruption import ended_by_signals
 from kubeproof.conformance.record.kubernetes.client import Client
-from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_servers
-from kubeproof.conformance.record.output import open_named
+from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
+from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, now, require_success
+from kubeproof.conformance.record.output import CannotBeWritten, open_named
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.objects import decode_document
 
 PATHS = {
     "pods": "/api/v1/pods",
@@ -32,134 +37,166 @@ PATHS = {
     "endpointslices": "/apis/discovery.k8s.io/v1/endpointslices",
 }
 """Without Secrets and ConfigMaps."""
-GONE = 410
-RETRY_S = 1.0
-ENDING_S = 5.0
-"""The streams end within this time."""
+ENDING_S = 2.0
+"""The streams get this time to end. One that still waits for a response is left behind."""
+DENIALS_S = 1.0
+"""After one resource was denied, the others get this time, so that one message names all."""
+BUSY = (429, 503)
+ATTEMPTS = 5
 
 
 class Recorded(NamedTuple):
-    """The servers, by the names of their contexts, and the number of lines."""
+    """The servers, by the names of their contexts, the number of lines, and a sentence for each server that lacks resources."""
 
     servers: tuple[str, ...]
     lines: int
+    gaps: tuple[str, ...]
 
 
-def record(kubeconfig: str, out: str, seconds: float | None) -> Recorded:
+def record(
+    kubeconfig: str | None, out: str, seconds: float | None, contexts: Sequence[str] = (), *, all_fields: bool = False
+) -> Recorded:
     """Record until a signal, or for some seconds, into a folder with a file for each server. Raises InvalidInput."""
-    servers = read_servers(kubeconfig)
-    for access in servers.values():
-        _require_answer(access)
+    servers = [read_kubeconfig(kubeconfig, each) for each in dict.fromkeys(contexts)] or [read_kubeconfig(kubeconfig)]
+    _require_one_cluster(servers)
     try:
         Path(out).mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise InvalidInput("--out", None, f"{out}: cannot be written: {error.strerror}") from None
     with ExitStack() as files, ended_by_signals():
-        end = None if seconds is None else time.monotonic() + seconds
-        logs = [_Log(name, files.enter_context(open_named("--out", str(Path(out) / _file_of(name))))) for name in servers]
-        streams = [
-            _Stream(access, log, resource, end) for log, access in zip(logs, servers.values(), strict=True) for resource in PATHS
-        ]
+        logs = [files.enter_context(closing(_Log(name, out))) for name in _names(servers)]
+        streams = {
+            access: {
+                resource: Stream(Client(access), path, partial(log.write, resource), all_fields=all_fields)
+                for resource, path in PATHS.items()
+            }
+            for access, log in zip(servers, logs, strict=True)
+        }
+        _run([stream for each in streams.values() for stream in each.values()], seconds)
+    for access, each in streams.items():
+        _require_rights(access, each)
+    gaps = tuple(gap for access, each in streams.items() if (gap := _gap(access, each)))
+    return Recorded(tuple(access.name for access in servers), sum(log.lines for log in logs), gaps)
+
+
+def _require_one_cluster(servers: Sequence[Access]) -> None:
+    """Clusters may share an authority and an address, but each has its own uid of kube-system."""
+    first, *others = servers
+    if not others:
+        _get(first, "/version")
+        return
+    uids = {access: _get(access, "/api/v1/namespaces/kube-system") for access in servers}
+    for other in others:
+        if not uids[first] or uids[other] != uids[first]:
+            shown = f"kube-system has the uids {uids[first] or 'none'} and {uids[other] or 'none'}"
+            raise InvalidInput("--context", None, f"{first.name} and {other.name} are different clusters: {shown}")
+
+
+def _get(access: Access, path: str) -> str:
+    """Get an object before the recording begins, and return its uid if it has one."""
+    with closing(Client(access)) as client:
+        for left in reversed(range(ATTEMPTS)):
+            try:
+                with client.request("GET", path, ACCEPT) as response:
+                    require_success(response)
+                    return decode_document(response.read()).metadata.uid
+            except Rejected as rejected:
+                problem = rejected
+            if problem.code not in BUSY or not left:
+                break
+            time.sleep(min(max(problem.wait_s, 1), 60))
+    raise InvalidInput(access.url, None, f"expected an API server that responds to GET {path}, got {problem}")
+
+
+def _names(servers: Sequence[Access]) -> Iterator[str]:
+    """Names for files and streams. The contexts of EKS have colons and slashes."""
+    taken: set[str] = set()
+    for access in servers:
+        name = "".join(each if each.isalnum() or each in "-." else "_" for each in access.name)[-100:]
+        while name.lower() in taken:
+            name += "_"
+        taken.add(name.lower())
+        yield name
+
+
+def _run(streams: Sequence[Stream], seconds: float | None) -> None:
+    """Run the streams until the time is up, a signal arrives, or a resource is denied. Raises what a stream has raised."""
+    end = None if seconds is None else time.monotonic() + seconds
+    ended: SimpleQueue[Stream | Exception] = SimpleQueue()
+
+    def run(stream: Stream) -> None:
         try:
-            for stream in streams:
-                stream.start()
-            Event().wait(seconds)
-        except KeyboardInterrupt:
-            pass
-        _end(streams)
-        return Recorded(tuple(servers), sum(log.lines for log in logs))
+            stream.run(end)
+            ended.put(stream)
+        except Exception as error:
+            ended.put(error)
+
+    threads = [Thread(target=run, args=(stream,), daemon=True) for stream in streams]
+    try:
+        with suppress(KeyboardInterrupt, Empty):
+            for thread in threads:
+                thread.start()
+            deadline = end
+            for _ in streams:
+                result = ended.get(timeout=None if deadline is None else max(0.0, deadline - time.monotonic()))
+                if isinstance(result, CannotBeWritten):
+                    raise InvalidInput("--out", None, str(result))
+                if isinstance(result, Exception):
+                    raise result
+                if result.is_denied:
+                    deadline = time.monotonic() + DENIALS_S
+    finally:
+        for stream in streams:
+            stream.stop()
+        deadline = time.monotonic() + ENDING_S
+        for thread in filter(Thread.is_alive, threads):
+            thread.join(max(0.0, deadline - time.monotonic()))
 
 
-def _require_answer(access: Access) -> None:
-    client = Client(access)
-    answer = client.send("GET", "/version", {})
-    client.close()
-    if answer.code != 200:
-        raise InvalidInput(access.url.geturl(), None, f"expected the version of an API server, got status {answer.code}")
+def _require_rights(access: Access, streams: Mapping[str, Stream]) -> None:
+    denied = {resource: stream for resource, stream in streams.items() if stream.is_denied}
+    if not denied:
+        return
+    problem = next(iter(denied.values())).problem
+    if isinstance(problem, Rejected) and problem.code == FORBIDDEN:
+        advice = "bind the user to a ClusterRole with the verbs list and watch for them"
+    else:
+        advice = "the credentials are not accepted; log in again"
+    raise InvalidInput(access.url, None, f"may not read {', '.join(denied)} ({problem}): {advice}")
 
 
-def _file_of(server: str) -> str:
-    return f"watch-{''.join(each if each.isalnum() or each in '-.' else '_' for each in server)}.ndjson"
-
-
-def _end(streams: Iterable[_Stream]) -> None:
-    deadline = time.monotonic() + ENDING_S
-    for stream in streams:
-        stream.stop()
-    for stream in streams:
-        stream.join(max(0.0, deadline - time.monotonic()))
+def _gap(access: Access, streams: Mapping[str, Stream]) -> str | None:
+    """Name the resources that were never listed, or whose watch was broken at the end."""
+    lacking = {resource: stream.problem for resource, stream in streams.items() if stream.problem or not stream.has_listed}
+    if not lacking:
+        return None
+    reason = next(filter(None, lacking.values()), "the time was up before the end of the list")
+    return f"{access.name}: not recorded to the end: {', '.join(lacking)} ({reason})"
 
 
 class _Log:
     """The file of one server, to which all of its streams write."""
 
-    def __init__(self, server: str, file: FileIO) -> None:
-        self.server, self.lines = server.replace("/", "_"), 0
-        self._file, self._lock = file, Lock()
+    def __init__(self, server: str, folder: str) -> None:
+        self.lines, self._server = 0, server
+        self._file: FileIO = open_named("--out", str(Path(folder) / f"watch-{server}.ndjson"))
+        self._lock = Lock()
+        with suppress(OSError):  # not all file systems have modes
+            os.fchmod(self._file.fileno(), 0o600)
 
     def write(self, resource: str, kind: str, fields: Mapping[str, Any]) -> None:
-        """Write a line with the present time."""
-        line = {"kind": kind, "stream": f"{self.server}/{resource}", "t": _now(), **fields}
+        """Write a line with the present time. Raises CannotBeWritten."""
+        line = msgspec.json.encode({"kind": kind, "stream": f"{self._server}/{resource}", "t": now(), **fields})
         with self._lock:
-            self.lines += 1
-            self._file.write(json.dumps(line, separators=(",", ":")).encode() + b"\n")
-
-
-class _Stream(Thread):
-    """A resource at one server: a list, then watches from its version on, and a new list when the server has forgotten it."""
-
-    def __init__(self, access: Access, log: _Log, resource: str, end: float | None) -> None:
-        super().__init__(daemon=True)
-        self._client, self._log, self._resource = Client(access), log, resource
-        self._ended, self._end = Event(), end
-        self._watch = 0
-        self._version = ""
-
-    def run(self) -> None:
-        while not self._ended.is_set():
-            try:
-                if not self._version:
-                    self._list()
-                self._follow()
-            except InvalidInput as problem:
-                self._log.write(self._resource, "CLOSE", {"resourceVersion": self._version, "error": str(problem)})
-                self._ended.wait(RETRY_S)
-
-    def stop(self) -> None:
-        """End the stream, even while it waits for an event."""
-        self._ended.set()
-        self._client.interrupt()
-
-    def _list(self) -> None:
-        begun = _now()
-        answer = self._client.send("GET", PATHS[self._resource], {"Accept": "application/json"})
-        if answer.code != 200:
-            raise InvalidInput(PATHS[self._resource], None, f"status {answer.code}")
-        self._version = answer.body["metadata"]["resourceVersion"]
-        items = [_without_managers(item) for item in answer.body["items"] or ()]
-        self._log.write(self._resource, "LIST", {"t0": begun, "resourceVersion": self._version, "items": items})
-
-    def _follow(self) -> None:
-        self._watch += 1
-        self._log.write(self._resource, "WATCH", {"watch": self._watch, "resourceVersion": self._version})
-        query = f"?watch=1&allowWatchBookmarks=true&resourceVersion={self._version}"
-        if self._end is not None:  # servers send the last bookmark shortly before a watch ends by its timeout
-            query += f"&timeoutSeconds={max(1, round(self._end - time.monotonic()))}"
-        for line in self._client.lines(PATHS[self._resource] + query):
-            event = json.loads(line)
-            object_ = _without_managers(event["object"])
-            self._log.write(self._resource, "EVENT", {"watch": self._watch, "type": event["type"], "object": object_})
-            if event["type"] == "ERROR":
-                self._version = "" if object_.get("code") == GONE else self._version
+            if self._file.closed:  # the stream was left behind
                 return
-            self._version = object_["metadata"]["resourceVersion"]
-        self._log.write(self._resource, "CLOSE", {"watch": self._watch, "resourceVersion": self._version})
+            self.lines += 1
+            try:
+                self._file.write(line + b"\n")
+            except OSError as error:
+                raise CannotBeWritten(f"{self._file.name}: cannot be written: {error.strerror}") from None
 
-
-def _without_managers(object_: dict[str, Any]) -> dict[str, Any]:
-    object_.get("metadata", {}).pop("managedFields", None)
-    return object_
-
-
-def _now() -> str:
-    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    def close(self) -> None:
+        """Close the file after the line that is being written."""
+        with self._lock:
+            self._file.close()

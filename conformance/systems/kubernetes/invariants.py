@@ -53,6 +53,18 @@ class Invariant:
         reads = [node for node in tree.walk() if node.kind == "variable" and node.name.startswith(FUNCTION + "(")]
         return tree.kind == "loop" and reads == tree.parts[:1] and tree.parts[1].value is True
 
+    def reads_only(self, kept: Mapping[str, Any]) -> bool:
+        """Whether it certainly reads no other fields than these. Each has its own kept fields, [those of its items], or None."""
+        shapes = {_variable(name): types.list_of(_shape_of_kept(kept)) for name in self.names}
+        tree = _tree(self.expression)[0]
+        if any((node.kind, node.name) == ("call", "dyn") for node in tree.walk()):
+            return False
+        try:
+            checked(LIBRARIES, tree, shapes)
+        except CompileError:
+            return False
+        return True
+
     def resolved(self, kinds: Iterable[Kind]) -> Invariant:
         """Find the kinds that the expression names among these, and check its fields. Raises InvalidInput."""
         known = [*kinds]
@@ -175,6 +187,14 @@ def _unknown_field(expression: str, kinds: Mapping[str, Kind]) -> str | None:
         # Any other error comes from treating an object as a map, which works when the expression runs.
         return str(error) if str(error).startswith("undefined field") else None
     return None
+
+
+def _shape_of_kept(kept: Any, name: str = "object") -> types.Type:
+    if kept is None:
+        return types.DYN
+    if isinstance(kept, list):
+        return types.list_of(_shape_of_kept(kept[0], name))
+    return types.object_of(name, {field: _shape_of_kept(each, f"{name}.{field}") for field, each in kept.items()})
 
 
 @cache

@@ -12,15 +12,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig, read_servers
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
 from kubeproof.conformance.record.kubernetes.watches import PATHS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from tests.conformance.record.api_server import kubeconfig
 from tests.conformance.serve.server import PROGRAM, Server, served
 
 pytest.importorskip("uvicorn")
@@ -145,68 +144,11 @@ def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None
     assert "watch_reliable" in result.details["not_judged"]  # nothing else shows what the only server should have shown
 
 
-def test_servers_of_a_cluster_have_the_same_authority(tmp_path: Path) -> None:
-    clusters = {
-        "one": ("http://127.0.0.1:1", "AAAA"),
-        "two": ("http://127.0.0.1:2", "AAAA"),
-        "other": ("http://127.0.0.1:3", "BBBB"),
-    }
-    config = {
-        "current-context": "two",
-        "contexts": [{"name": name, "context": {"cluster": name, "user": "u"}} for name in clusters],
-        "clusters": [
-            {"name": name, "cluster": {"server": url, "certificate-authority-data": authority}}
-            for name, (url, authority) in clusters.items()
-        ],
-        "users": [{"name": "u"}],
-    }
-    (tmp_path / "config").write_text(yaml.safe_dump(config))
-    assert list(read_servers(str(tmp_path / "config"))) == ["two", "one"]
-
-
-def kubeconfig(folder: Path, user: dict[str, Any], **cluster: Any) -> str:
-    path = folder / "config"
-    clusters = [{"name": "c", "cluster": {"server": "http://127.0.0.1/base"} | cluster}]
-    contexts = [{"name": "x", "context": {"cluster": "c", "user": "u"}}]
-    config = {"current-context": "x", "contexts": contexts, "clusters": clusters, "users": [{"name": "u", "user": user}]}
-    path.write_text(yaml.safe_dump(config))
-    return str(path)
-
-
-@pytest.mark.parametrize(
-    ("user", "credentials"),
-    [
-        ({"token": "t"}, "Bearer t"),
-        ({"tokenFile": "token"}, "Bearer f"),
-        ({"username": "a", "password": "b"}, "Basic YTpi"),
-        ({}, None),
-    ],
-)
-def test_credentials(tmp_path: Path, user: dict[str, Any], credentials: str | None) -> None:
-    (tmp_path / "token").write_text("f\n")
-    access = read_kubeconfig(kubeconfig(tmp_path, user))
-    assert (access.headers.get("Authorization"), access.url.path) == (credentials, "/base")
-
-
-@pytest.mark.parametrize(
-    ("user", "cluster", "problem"),
-    [
-        ({"exec": {"command": "x"}}, {}, "exec is not supported: use a token or a client certificate"),
-        ({"tokenFile": "none"}, {}, "none: cannot be read: No such file or directory"),
-        ({}, {"server": "localhost"}, "expected the URL of a server, got localhost"),
-        ({}, {"server": "https://127.0.0.1", "certificate-authority-data": "x"}, "expected a kubeconfig"),
-    ],
-)
-def test_kubeconfigs_that_cannot_be_used(tmp_path: Path, user: dict[str, Any], cluster: dict[str, Any], problem: str) -> None:
-    with pytest.raises(InvalidInput, match=problem):
-        read_kubeconfig(kubeconfig(tmp_path, user, **cluster))
-
-
 def test_a_server_that_does_not_answer(tmp_path: Path) -> None:
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # it does not listen
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
-        command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", kubeconfig(tmp_path, {}, server=url)]
+        command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", kubeconfig(tmp_path, a={"server": url})]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
     assert (done.returncode, done.stdout) == (3, "")
     assert done.stderr == f"Error: {url}: no answer to GET /version: Connection refused\n"

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL
+from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, REDUCED
+from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
 
 SHOWN = 60
 """The number of characters of a value that a message repeats."""
@@ -25,6 +26,9 @@ class Difference(NamedTuple):
 def difference(first: bytes, first_form: str, second: bytes, second_form: str) -> Difference | None:
     """The first field in which two sightings of a version differ."""
     one, other = _comparable(first), _comparable(second)
+    if first_form != second_form and REDUCED in (first_form, second_form):
+        one, other = reduced(one), reduced(other)
+        first_form, second_form = (form if form == PARTIAL else "" for form in (first_form, second_form))
     if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
         # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
         one, other = ({"metadata": {**each["metadata"], "annotations": None}} for each in (one, other))

@@ -21,6 +21,8 @@ WRITE, GET, LIST, WATCH, ETCD = "write", "get", "list", "watch", "etcd"
 
 PARTIAL = "partial"
 """The form of a PartialObjectMetadata."""
+REDUCED = "reduced"
+"""The form of an object that has only the fields of reduction.py."""
 NO_STREAM = -1
 NO_ACTOR = 0
 

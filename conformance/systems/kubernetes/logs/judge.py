@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import (
     NO_ACTOR,
     NO_STREAM,
     PARTIAL,
+    REDUCED,
     WRITE,
     Listing,
     Malformed,
@@ -33,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rul
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
 
 Methods = list[Callable[..., None]]
+_FULLNESS = {PARTIAL: 0, REDUCED: 1}
 
 
 class Judge:
@@ -204,5 +206,7 @@ def _refine(version: Version, sighting: Sighting) -> None:
     version.life.uid = version.life.uid or sighting.uid
     if 0 != version.change & sighting.change != version.change:
         version.change, version.typed = version.change & sighting.change, sighting
-    if sighting.content and (not version.fullest.content or version.fullest.form == PARTIAL):
+    if sighting.content and (
+        not version.fullest.content or _FULLNESS.get(sighting.form, 2) > _FULLNESS.get(version.fullest.form, 2)
+    ):
         version.fullest = sighting

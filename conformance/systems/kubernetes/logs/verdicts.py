@@ -66,7 +66,7 @@ def with_invariants(found: Judged, judge: Judge, files: Sources, names: Sequence
         violations += [_violation(Property(name, "", ""), each, files) for each in findings.found[name]]
         is_decided = name in findings.checked and name not in findings.obstacles
         verdicts[name] = Verdict.VIOLATED if findings.found[name] else Verdict.HOLDS if is_decided else Verdict.UNKNOWN
-        remarks += [f"the logs have no objects that {name} reads"] * (name not in findings.checked)
+        remarks += [f"the logs have no objects that {name} reads"] * (name not in {*findings.checked, *findings.obstacles})
     if Verdict.HOLDS in verdicts.values() and not judge.history.coverage.names:
         remarks.append("without a recorded watch, invariants are checked only for the objects that the logs have")
     return found._replace(

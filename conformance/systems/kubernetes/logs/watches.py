@@ -43,6 +43,9 @@ class WatchLine(Fields, frozen=True):
     label_selector: str = ""
     field_selector: str = ""
     items: Raw = NO_BODY
+    page: int = 1
+    more: bool = False
+    reduced: bool = False
 
 
 class WatchReader:
@@ -55,6 +58,8 @@ class WatchReader:
         self._clock = context.clocks.add()
         self._streams = context.streams
         self._open: dict[str, Stream] = {}
+        self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
+        """By stream, the version, the last page and the items of a list that goes on in later lines."""
 
     def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
         """The facts in a line."""
@@ -69,7 +74,7 @@ class WatchReader:
             stream.shows_all, stream.selectors = False, (line.label_selector, line.field_selector)
         stream.declared_namespace = line.namespace or stream.declared_namespace
         if line.kind == "EVENT":
-            return _event(stream, place, line.type, bytes(line.object))
+            return _event(stream, place, line.type, bytes(line.object), facts.REDUCED * line.reduced)
         version = version_of(line.resource_version or "")
         if line.kind == "LIST":
             return self._list(stream, place, line, version)
@@ -79,9 +84,20 @@ class WatchReader:
     def _list(self, stream: Stream, place: int, line: WatchLine, version: int) -> Sequence[Fact]:
         if not version:
             raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
-        items = items_in(line.items, stream.resource, place)
-        for item in items:
+        begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
+        if line.page == 1:
+            items = []
+        elif (begun_at, page) != (version, line.page - 1):  # the pages are not in order, so the list says nothing
+            stream.interrupt()
+            return ()
+        for item in items_in(line.items, stream.resource, place):
             item.resource = _resource_in(stream, item.form)
+            item.form = facts.REDUCED if line.reduced else item.form
+            items.append(item)
+        if line.more:
+            stream.interrupt()
+            self._begun[line.stream] = version, line.page, items
+            return ()
         stream.restart(version, items)
         scope = Scope("", line.label_selector, line.field_selector)
         listing = Listing(
@@ -201,7 +217,7 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
         raise Incomplete("the last object is cut off and was left out")
 
 
-def _event(stream: Stream, place: int, type_: str, content: bytes) -> Sequence[Sighting]:
+def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Sighting]:
     if type_ == "ERROR":
         return ()
     if type_ not in SELECTED_CHANGES and type_ != "BOOKMARK":
@@ -214,7 +230,7 @@ def _event(stream: Stream, place: int, type_: str, content: bytes) -> Sequence[S
         stream.bookmark(at, place)
         return ()
     resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
-    name, form = f"{metadata.namespace}/{metadata.name}", form_of(document)
+    name, form = f"{metadata.namespace}/{metadata.name}", form or form_of(document)
     event = Sighting(
         at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form, stream=stream.number
     )

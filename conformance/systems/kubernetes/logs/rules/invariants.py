@@ -8,9 +8,10 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing
+from kubeproof.conformance.systems.kubernetes.logs.facts import REDUCED, Listing
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import resource_named
+from kubeproof.conformance.systems.kubernetes.logs.reduction import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind
@@ -29,12 +30,21 @@ class UsersInvariant(Rule):
         self._is_about_each = invariant.is_about_each and not invariant.is_eventual
         self._last: tuple[int, int, str] | None = None
         self._is_true = True
+        self._needs_all_fields = not self._invariant.reads_only(KEPT)
+        self._reduced: set[Life] = set()
+        """The objects whose latest version lacks fields that the invariant reads."""
 
     def changed(self, version: Version, _known: Version | None) -> None:
         life = version.life
         if life.resource not in self._objects:
             return
+        if version.exists and version.object is not None and self._needs_all_fields and version.fullest.form == REDUCED:
+            name = self._invariant.name
+            self.findings.obstacles[name] = f"{name} reads fields that were not recorded; record with --all-fields"
+            self._reduced.add(life)
+            return
         if version.exists and version.object is not None:
+            self._reduced.discard(life)
             content = msgspec.json.decode(version.fullest.content)
             if self._is_about_each:
                 self._evaluate(version.at, version.place, version.what, [content])
@@ -47,18 +57,21 @@ class UsersInvariant(Rule):
 
     def retired(self, life: Life) -> None:
         self._objects.get(life.resource, {}).pop(life, None)
+        self._reduced.discard(life)
 
     def listed(self, listing: Listing) -> None:
         if listing.resource in self._objects and not self._is_about_each:
             self._evaluate(listing.at, listing.place, f"the list of {listing.resource}")
 
     def end(self) -> None:
-        if self._invariant.is_eventual and self._last is not None:
+        if self._invariant.is_eventual and self._last is not None and not self._reduced:
             self.checked(self._invariant.name)
             if not self._holds():
                 self.findings.obstacles[self._invariant.name] = f"{self._invariant.name} is still false where the logs end"
 
     def _evaluate(self, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
+        if self._reduced and only is None:
+            return
         name, coverage = self._invariant.name, self.history.coverage
         is_known = only is not None or all(self.history.knows_all(each, at, at) for each in self._objects)
         if not is_known and all(coverage.has_all(each) for each in self._objects):

@@ -1,0 +1,210 @@
+"""One resource at one API server, followed as client-go's reflector does: a list in pages, then watches from its version on."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from datetime import UTC, datetime
+from threading import Event
+from typing import Any, Literal
+from urllib.parse import urlencode
+
+import msgspec
+from msgspec import Struct
+from urllib3 import BaseHTTPResponse, Retry
+from urllib3.exceptions import InvalidHeader
+
+from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, lines_of
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
+from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
+
+FORBIDDEN, NOT_FOUND, GONE = 403, 404, 410
+ACCEPT = {"Accept": "application/json"}
+PAGE = 500
+"""The objects that are asked for at a time, as by kubectl."""
+LINE_BYTES = 1 << 20
+"""The items of a list go on in another line from this size on: servers may ignore the limit, and `check` reads lines of 8 MiB."""
+FIRST_WAIT_S, LONGEST_WAIT_S = 0.25, 4.0
+"""The time between attempts doubles. It stays short, since the first seconds after a failover matter most."""
+TOO_LARGE = "Too large resource version"
+"""What a server says whose store was restored to an earlier revision."""
+
+Object = dict[str, Any]
+Write = Callable[[str, Mapping[str, Any]], None]
+"""Writes a line of some kind."""
+
+
+class _ListMetadata(Struct, rename="camel"):
+    resource_version: str
+    continue_: str | None = msgspec.field(default=None, name="continue")
+
+
+class _Page(Struct):
+    metadata: _ListMetadata
+    items: list[msgspec.Raw] | None = None
+
+
+class _Event(Struct):
+    type: Literal["ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR"]
+    object: Object
+
+
+class _Details(Struct, rename="camel"):
+    retry_after_seconds: int = 0
+
+
+class _Status(Struct):
+    code: int = 0
+    message: str = ""
+    details: _Details | None = None
+
+
+class Rejected(Exception):
+    """A server has responded with an error, and may have asked the client to wait."""
+
+    def __init__(self, status: _Status) -> None:
+        super().__init__(f"status {status.code}{': ' * bool(status.message)}{status.message[:500]}")
+        self.code, self.wait_s = status.code, (status.details or _Details()).retry_after_seconds
+
+
+def require_success(response: BaseHTTPResponse) -> None:
+    """Raise Rejected unless the status is 200."""
+    if response.status == 200:
+        return
+    status = _Status()
+    with suppress(ValueError):  # a proxy's error is no Status
+        status = msgspec.json.decode(response.read(1 << 16), type=_Status)
+    status.code = response.status
+    with suppress(InvalidHeader):
+        if (wait_s := Retry().get_retry_after(response)) is not None:
+            status.details = _Details(round(wait_s))
+    raise Rejected(status)
+
+
+class Stream:
+    """`problem` is why its last attempt has failed, and `verb` what it tried. It `has_listed` once a whole list is written."""
+
+    def __init__(self, client: Client, path: str, write: Write, *, all_fields: bool) -> None:
+        self.problem: Rejected | InvalidInput | None = None
+        self.verb, self.has_listed = "list", False
+        self._client, self._path, self._write = client, path, write
+        self._all_fields = all_fields
+        self._marks = {} if all_fields else {"reduced": True}
+        self._stopped = Event()
+        self._watches = self._pages = 0
+        self._version = self._continue = self._begun = ""
+        self._has_watched = False
+        self._wait_s = FIRST_WAIT_S
+
+    @property
+    def is_denied(self) -> bool:
+        return isinstance(self.problem, Rejected) and self.problem.code in (UNAUTHORIZED, FORBIDDEN)
+
+    def run(self, end: float | None) -> None:
+        """Record until `stop` is called, or until the resource turns out to be forbidden or unknown."""
+        while not self._stopped.is_set():
+            wait_s = 0
+            try:
+                while not self._version and not self._stopped.is_set():
+                    self._list_page()
+                if not self._stopped.is_set():
+                    self._watch(end)
+            except (Rejected, InvalidInput) as problem:
+                if self._stopped.is_set():
+                    break
+                self.problem = problem
+                self._write("CLOSE", {"resourceVersion": self._version, "error": str(problem)})
+                if isinstance(problem, Rejected):
+                    wait_s = problem.wait_s
+                    # A server that has just restarted also denies requests, until it has read its roles.
+                    was_allowed = self._has_watched if self.verb == "watch" else self.has_listed
+                    if not was_allowed and (self.is_denied or problem.code == NOT_FOUND):
+                        break
+                    if problem.code == GONE or TOO_LARGE in str(problem):
+                        self._version = self._continue = ""
+            self._stopped.wait(max(self._wait_s, min(wait_s, 3600)))
+            self._wait_s = min(2 * self._wait_s, LONGEST_WAIT_S)
+        self._client.close()
+
+    def stop(self) -> None:
+        """End the stream, even while it waits for an event."""
+        self._stopped.set()
+        self._client.interrupt()
+
+    def _list_page(self) -> None:
+        self.verb = "list"
+        if not self._continue:
+            self._begun, self._pages = now(), 0
+        query = {"limit": PAGE} | ({"continue": self._continue} if self._continue else {})
+        with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
+            require_success(response)
+            page = msgspec.json.decode(response.read(), type=_Page)
+            version = _checked(page.metadata.resource_version)
+            lines: list[list[msgspec.Raw]] = [[]]
+            size = 0
+            for item in page.items or ():
+                if size > LINE_BYTES:
+                    lines.append([])
+                    size = 0
+                lines[-1].append(msgspec.Raw(msgspec.json.encode(self._kept(msgspec.json.decode(item, type=Object)))))
+                size += len(lines[-1][-1])
+        self._continue, self.problem = page.metadata.continue_ or "", None
+        for items in lines:
+            self._pages += 1
+            place = {"page": self._pages, "more": bool(self._continue) or items is not lines[-1]}
+            self._write("LIST", {"t0": self._begun, "resourceVersion": version, **place, **self._marks, "items": items})
+        if not self._continue:
+            self._version, self.has_listed = version, True
+
+    def _watch(self, end: float | None) -> None:
+        self.verb = "watch"
+        query: dict[str, str | int] = {"watch": 1, "allowWatchBookmarks": "true", "resourceVersion": self._version}
+        if end is not None:  # servers send the last bookmark shortly before a watch ends by its timeout
+            query["timeoutSeconds"] = max(1, round(end - time.monotonic()))
+        with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
+            require_success(response)
+            self._watches += 1
+            self._has_watched, self.problem = True, None
+            self._write("WATCH", {"watch": self._watches, "resourceVersion": self._version})
+            for line in lines_of(response):
+                if line.strip():
+                    self._take(line)
+        self._write("CLOSE", {"watch": self._watches, "resourceVersion": self._version})
+
+    def _take(self, line: bytes) -> None:
+        try:
+            event = msgspec.json.decode(line, type=_Event)
+        except msgspec.ValidationError:  # it is whole, so the next watch would get it again
+            self._version = ""
+            raise
+        if event.type == "ERROR":
+            status = msgspec.convert(event.object, _Status)
+            shown = {"kind": "Status", "code": status.code, "message": status.message[:500]}
+            self._write("EVENT", {"watch": self._watches, "type": event.type, "object": shown})
+            raise Rejected(status)
+        before, self._version = self._version, ""  # as above, if the event has no version
+        metadata = event.object.get("metadata")
+        self._version = _checked(metadata.get("resourceVersion") if isinstance(metadata, dict) else None)
+        self._write("EVENT", {"watch": self._watches, "type": event.type, **self._marks, "object": self._kept(event.object)})
+        if self._version != before:
+            self._wait_s = FIRST_WAIT_S
+
+    def _kept(self, object_: Object) -> Object:
+        if not self._all_fields:
+            return reduced(object_)
+        if isinstance(metadata := object_.get("metadata"), dict):
+            metadata.pop("managedFields", None)
+        return object_
+
+
+def _checked(version: Any) -> str:
+    if not (isinstance(version, str) and version_of(version)):
+        raise ValueError(f"expected a number as resourceVersion, got {version!r:.40}")
+    return version
+
+
+def now() -> str:
+    """The present time, as Kubernetes writes it."""
+    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
