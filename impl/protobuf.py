@@ -66,16 +66,17 @@ def as_integer(value: int | bytes, bits: int = 64) -> int:
 def write_field(number: int, value: int | bytes) -> bytes:
     """A field with a number or data."""
     if isinstance(value, int):
-        return _varint(number << 3 | VARINT) + _varint(value & 2**64 - 1)
-    return _varint(number << 3 | DATA) + _varint(len(value)) + value
+        return write_varint(number << 3 | VARINT) + write_varint(value & 2**64 - 1)
+    return write_varint(number << 3 | DATA) + write_varint(len(value)) + value
 
 
 def write_double(number: int, value: float) -> bytes:
     """A field with a floating-point number."""
-    return _varint(number << 3 | FIXED64) + struct.pack("<d", value)
+    return write_varint(number << 3 | FIXED64) + struct.pack("<d", value)
 
 
-def _varint(value: int) -> bytes:
+def write_varint(value: int) -> bytes:
+    """Encode a number that is not negative, in seven bits a byte."""
     if value < 0x80:
         return bytes((value,))
     written = bytearray()
@@ -84,3 +85,8 @@ def _varint(value: int) -> bytes:
         value >>= 7
     written.append(value)
     return bytes(written)
+
+
+def varint_size(value: int) -> int:
+    """Return the length of `write_varint(value)`."""
+    return max(1, (value.bit_length() + 6) // 7)

@@ -19,6 +19,7 @@ from kubeproof.impl.etcd.requests import (
     InternalRaftRequest,
     Member,
 )
+from kubeproof.impl.protobuf import write_varint
 from kubeproof.impl.store.backend import Committed, LeaseRecord
 from kubeproof.impl.store.records import KeyValue
 from kubeproof.impl.store.requests import (
@@ -76,39 +77,32 @@ def encode(value: object) -> bytes:
 def _put(parts: bytearray, value: Any) -> None:
     if isinstance(value, bytes):
         parts += b"b"
-        _put_varint(parts, len(value))
+        parts += write_varint(len(value))
         parts += value
     elif value is True or value is False:
         parts += b"T" if value else b"F"
     elif isinstance(value, int):
         parts += b"i"
-        _put_varint(parts, value << 1 if value >= 0 else (~value << 1) | 1)
+        parts += write_varint(value << 1 if value >= 0 else (~value << 1) | 1)
     elif (number := _NUMBERS.get(type(value))) is not None:
         parts += b"m"
-        _put_varint(parts, number)
+        parts += write_varint(number)
         for each in value:
             _put(parts, each)
     elif type(value) is tuple:
         parts += b"t"
-        _put_varint(parts, len(value))
+        parts += write_varint(len(value))
         for each in value:
             _put(parts, each)
     elif isinstance(value, str):
         text = value.encode()
         parts += b"s"
-        _put_varint(parts, len(text))
+        parts += write_varint(len(text))
         parts += text
     elif value is None:
         parts += b"0"
     else:
         raise TypeError(f"{type(value).__name__} has no encoding")
-
-
-def _put_varint(parts: bytearray, number: int) -> None:
-    while number >= 0x80:
-        parts.append(number & 0x7F | 0x80)
-        number >>= 7
-    parts.append(number)
 
 
 def decode(data: bytes) -> Any:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kubeproof.impl.protobuf import varint_size
 from kubeproof.impl.raft.types import Entry
 
 
@@ -17,11 +18,11 @@ def entry_size(entry: Entry) -> int:
 
     The entry in place of a rejected conf change is two bytes longer in etcd, which sets its type although it is the default.
     """
-    size = 2 + _varint_size(entry.term) + _varint_size(entry.index)
+    size = 2 + varint_size(entry.term) + varint_size(entry.index)
     if entry.type:
         size += 2
     if entry.data:
-        size += 1 + _varint_size(len(entry.data)) + len(entry.data)
+        size += 1 + varint_size(len(entry.data)) + len(entry.data)
     return size
 
 
@@ -37,7 +38,3 @@ def limit_size(entries: Sequence[Entry], max_size: int) -> Sequence[Entry]:
         if size > max_size and count > 0:
             return entries[:count]
     return entries
-
-
-def _varint_size(value: int) -> int:
-    return max(1, (value.bit_length() + 6) // 7)

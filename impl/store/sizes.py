@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubeproof.impl.protobuf import varint_size
 from kubeproof.impl.store.records import Event, KeyValue
 from kubeproof.impl.store.requests import (
     CompactionRequest,
@@ -126,15 +127,11 @@ def _bytes(value: bytes) -> int:
 
 def _message(length: int) -> int:
     """The length of a field with content of this length."""
-    return 1 + _varint(length) + length
+    return 1 + varint_size(length) + length
 
 
 def _number(value: int) -> int:
     """The length of a field with a number, which is left out when 0. Negative numbers take ten bytes."""
     if value == 0:
         return 0
-    return 11 if value < 0 else 1 + _varint(value)
-
-
-def _varint(value: int) -> int:
-    return max(1, (value.bit_length() + 6) // 7)
+    return 11 if value < 0 else 1 + varint_size(value)

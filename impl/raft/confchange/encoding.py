@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.impl.protobuf import read_varint, write_field
 from kubeproof.impl.raft.confchange.conf_change import (
     ConfChange,
     ConfChangeSingle,
@@ -46,18 +47,18 @@ def decode_conf_change(entry_type: EntryType, data: bytes) -> ConfChange | ConfC
 def _encode_v1(change: ConfChange) -> bytes:
     return b"".join(
         [
-            _varint_field(1, change.id) if change.id else b"",
-            _varint_field(2, change.type),
-            _varint_field(3, change.node_id),
-            _bytes_field(4, change.context) if change.context else b"",
+            write_field(1, change.id) if change.id else b"",
+            write_field(2, change.type),
+            write_field(3, change.node_id),
+            write_field(4, change.context) if change.context else b"",
         ]
     )
 
 
 def _encode_v2(change: ConfChangeV2) -> bytes:
-    transition = b"" if change.transition is None else _varint_field(1, change.transition)
-    changes = [_bytes_field(2, _varint_field(1, single.type) + _varint_field(2, single.node_id)) for single in change.changes]
-    context = _bytes_field(3, change.context) if change.context else b""
+    transition = b"" if change.transition is None else write_field(1, change.transition)
+    changes = [write_field(2, write_field(1, single.type) + write_field(2, single.node_id)) for single in change.changes]
+    context = write_field(3, change.context) if change.context else b""
     return transition + b"".join(changes) + context
 
 
@@ -116,23 +117,6 @@ def _transition(number: int) -> ConfChangeTransition:
         raise ConfChangeDecodeError(f"unknown conf change transition {number}") from None
 
 
-def _varint_field(number: int, value: int) -> bytes:
-    return _varint(number << 3 | _VARINT) + _varint(value)
-
-
-def _bytes_field(number: int, value: bytes) -> bytes:
-    return _varint(number << 3 | _BYTES) + _varint(len(value)) + value
-
-
-def _varint(value: int) -> bytes:
-    out = bytearray()
-    while value > 0x7F:
-        out.append(value & 0x7F | 0x80)
-        value >>= 7
-    out.append(value)
-    return bytes(out)
-
-
 def _fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
     """The number and value of each field that is a varint or bytes; fields of other wire types are skipped."""
     position = 0
@@ -160,11 +144,7 @@ def _fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
 
 def _read_varint(data: bytes, start: int) -> tuple[int, int]:
     """The 64-bit integer at `start` and the position after it."""
-    value = 0
-    for position in range(start, min(start + 10, len(data))):
-        value |= (data[position] & 0x7F) << 7 * (position - start)
-        if data[position] < 0x80:
-            if value >= 2**64:
-                raise ConfChangeDecodeError(f"integer at byte {start} does not fit into 64 bits")
-            return value, position + 1
-    raise ConfChangeDecodeError(f"unterminated integer at byte {start}")
+    try:
+        return read_varint(data, start)
+    except ValueError:
+        raise ConfChangeDecodeError(f"unterminated integer at byte {start}") from None
