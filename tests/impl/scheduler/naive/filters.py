@@ -14,7 +14,6 @@ MAYBE, NEVER = "Unschedulable", "UnschedulableAndUnresolvable"
 
 
 def node_unschedulable(_cluster, pod, node):
-    """T3."""
     taint = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
     if (node.get("spec") or {}).get("unschedulable") and not tolerates(pod["spec"].get("tolerations") or [], taint):
         return NEVER, ["node(s) were unschedulable"]
@@ -32,7 +31,7 @@ def node_affinity(_cluster, pod, node):
 
 
 def conflict(_cluster, pod):
-    """N3: no node has all the names that any term requires."""
+    """No node has all the names that any term requires."""
     affinity = (pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}
     terms = (affinity.get("requiredDuringSchedulingIgnoredDuringExecution") or {}).get("nodeSelectorTerms") or []
     names = [[{*each["values"]} for each in term.get("matchFields") or [] if each["operator"] == "In"] for term in terms]
@@ -41,7 +40,7 @@ def conflict(_cluster, pod):
 
 
 def ports(pod):
-    """P1: address, protocol and number of each host port."""
+    """Address, protocol and number of each host port."""
     sidecars = [each for each in pod["spec"].get("initContainers") or [] if each.get("restartPolicy") == "Always"]
     return [
         (each.get("hostIP") or "0.0.0.0", each.get("protocol", "TCP"), each["hostPort"])
@@ -52,7 +51,6 @@ def ports(pod):
 
 
 def node_ports(cluster, pod, node):
-    """P1."""
     taken = [port for other in cluster.on(node) for port in ports(other)]
     if any(a[1:] == b[1:] and (a[0] == b[0] or "0.0.0.0" in (a[0], b[0])) for a in ports(pod) for b in taken):
         return MAYBE, ["node(s) didn't have free ports for the requested pod ports"]
@@ -71,7 +69,7 @@ def node_resources_fit(cluster, pod, node):
 
 
 def constraints(pod, action):
-    """The pod's own constraints with this action, matchLabelKeys merged into the selectors (S5)."""
+    """The pod's own constraints with this action, matchLabelKeys merged into the selectors."""
     for each in pod["spec"].get("topologySpreadConstraints") or []:
         if each["whenUnsatisfiable"] == action:
             selector = each.get("labelSelector")
@@ -83,7 +81,7 @@ def constraints(pod, action):
 
 
 def counted(cluster, pod, node, selector):
-    """The pods on a node that count (S1)."""
+    """The pods on a node that count."""
     if not (selector and any(selector.values())):
         return 0
     return sum(
@@ -93,13 +91,12 @@ def counted(cluster, pod, node, selector):
 
 
 def admits(constraint, pod, node):
-    """Whether a node counts by the constraint's policies (S2)."""
+    """Whether a node counts by the constraint's policies."""
     affinity, taints = constraint.get("nodeAffinityPolicy", "Honor"), constraint.get("nodeTaintsPolicy", "Ignore")
     return (affinity == "Ignore" or matches_node(pod, node)) and (taints == "Ignore" or not untolerated(pod, node))
 
 
 def topology_spread(cluster, pod, node):
-    """S2 to S4."""
     hard = [*constraints(pod, "DoNotSchedule")]
     reason = "node(s) didn't match pod topology spread constraints"
     for each in hard:
@@ -142,7 +139,7 @@ def neighbours(cluster, node, key):
 
 
 def pod_affinity(cluster, pod, node):
-    """A2, A3: affinity, anti-affinity, anti-affinity of the pods that are there."""
+    """Affinity, anti-affinity, anti-affinity of the pods that are there."""
     near, away = terms(pod, "podAffinity"), terms(pod, "podAntiAffinity")
 
     def counts(other):

@@ -15,7 +15,6 @@ ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 
 
 def taint_toleration(_cluster, pod, nodes):
-    """T4."""
     tolerations = [each for each in pod["spec"].get("tolerations") or [] if each.get("effect", "") in ("", "PreferNoSchedule")]
     careful = {"spec": {"tolerations": tolerations}}
     counts = [len(untolerated(careful, node, ["PreferNoSchedule"])) for node in nodes]
@@ -23,7 +22,6 @@ def taint_toleration(_cluster, pod, nodes):
 
 
 def node_affinity(_cluster, pod, nodes):
-    """N4."""
     affinity = (pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}
     preferred = affinity.get("preferredDuringSchedulingIgnoredDuringExecution") or []
     sums = [sum(each["weight"] for each in preferred if matches_term(each["preference"], node)) for node in nodes]
@@ -58,7 +56,6 @@ def balanced_allocation(cluster, pod, nodes):
 
 
 def image_locality(cluster, pod, nodes):
-    """I1 to I3."""
     spec = pod["spec"]
     containers = spec["containers"] + (spec.get("initContainers") or [])
     volumes = [each["image"]["reference"] for each in spec.get("volumes") or [] if "image" in each]
@@ -80,7 +77,6 @@ def image_locality(cluster, pod, nodes):
 
 
 def default_constraints(cluster, pod):
-    """S8."""
     services = [each.get("spec", {}).get("selector") for each in cluster["services"] if namespace(each) == namespace(pod)]
     chosen = [{"matchLabels": each} for each in services if each and selects({"matchLabels": each}, labels(pod))]
     owner = next((each for each in pod["metadata"].get("ownerReferences") or [] if each.get("controller")), {"kind": "None"})
@@ -97,7 +93,6 @@ def default_constraints(cluster, pod):
 
 
 def topology_spread(cluster, pod, nodes):
-    """S6 to S8."""
     is_own = bool(pod["spec"].get("topologySpreadConstraints"))
     soft = [*constraints(pod, "ScheduleAnyway")] if is_own else default_constraints(cluster, pod)
     if not soft:
