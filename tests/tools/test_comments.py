@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.impl.apiserver.schema.comments import constants, described, is_enum, is_required
+from tools.api_types.comments import constants, described, is_enum, is_required
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,1 @@
+"""Generates what the reference knows about the types of the Kubernetes API, from their Go sources."""
