@@ -30,8 +30,6 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
         log = _replace(cluster, node, fact.index, entries)
     node.log_line = cluster.line
     cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
-    if log.segment.changes or log.segment is not old.segment:
-        update_members(cluster, node)
     if not cluster.defers_writes:
         store(cluster, node, log)
     elif fact.write is not None:
@@ -114,6 +112,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
         if cluster.declared.setdefault(log, own) != own:
             reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
             raise Violation(LOG_MATCHING, node.id, reason)
+    node.members = cluster.declared.get(log) or node.membership()
 
 
 def update_members(cluster: FactCluster, node: FactServer) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import chain, islice
+from itertools import chain, compress, islice
+from typing import cast
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
@@ -30,12 +31,13 @@ class FactReader(LineDecoder[Fact]):
         self.hooks |= {(type(fact), fact.message.type) for _, fact in ahead if isinstance(fact, Send | Receive)}
         self.facts: Iterator[tuple[int, Fact]] = chain(iter(ahead), rest, self._end())
 
-    def _numbered(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[list[tuple[int, Fact]]]:
+    def _numbered(self, blocks: Iterator[bytes], limits: Limits) -> Iterator[Iterator[tuple[int, Fact]]]:
         try:
             for block in blocks:
                 limits.check()
                 for first, facts in self.decode(block):
-                    yield [each for each in enumerate(facts, first) if each[1] is not None]  # type: ignore[misc]
+                    numbered = cast("Iterator[tuple[int, Fact]]", enumerate(facts, first))
+                    yield compress(numbered, facts)
         except Incomplete as end:
             self.remark = str(end)
         except InvalidInput as error:  # the facts before it are judged first

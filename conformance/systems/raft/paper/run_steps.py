@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Callable, Container
 
 from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server, is_quorum
@@ -31,7 +31,7 @@ _LONGEST_BOOTSTRAP = 10_000
 class RunServer(Server):
     """A node of a Run. `taken` has the longest logs that it may have had since its start, of which a crash leaves a part."""
 
-    __slots__ = ("has_loaded", "has_unshown_outgoing", "heard_commit", "heard_term", "starting", "taken")
+    __slots__ = ("has_loaded", "has_unshown_outgoing", "heard_commit", "heard_term", "offers", "starting", "taken")
 
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
@@ -39,6 +39,29 @@ class RunServer(Server):
         # The highest term and commit index in the messages that it has received.
         self.heard_term = self.heard_commit = 0
         self.taken = [log]
+
+    def begin(self, log: Log, commit: int) -> None:
+        """The node starts with this log."""
+        super().begin(log, commit)
+        # The logs that leaders have sent, after their terms. The node may take them later than its next event.
+        self.offers: list[tuple[int, Log]] = []
+
+    def open_offers(self) -> list[Log]:
+        """The logs that the node may yet take, the latest first."""
+        self.offers = [
+            (term, log)
+            for term, log in self.offers
+            if term >= self.term and not all(each.has_prefix(log) for each in self.logs())
+        ]
+        return [log for _, log in reversed(self.offers)]
+
+    def settle(self, fits: Callable[[Log], bool]) -> bool:
+        """Rule out the logs that do not fit an event, which may show that the node has taken an offer by now."""
+        if super().settle(fits):
+            return True
+        if taken := [each for each in self.open_offers() if fits(each)]:
+            self.log, *self.other_logs = taken
+        return bool(taken)
 
     def note_taken(self, log: Log) -> None:
         """The node may have had this log."""
@@ -160,7 +183,7 @@ def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | No
 
 def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Message) -> None:
     """A leader's message arrives. The node may take it now, later, or never."""
-    logs = node.logs()
+    logs = list(dict.fromkeys((*node.open_offers(), *node.logs())))
     if message.snapshot is not None:
         index = message.snapshot.index
         if index > cluster.committed.last:
@@ -182,6 +205,7 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
             return  # no node gives up what it knows to be committed
         node.durable.replace(sent)
     node.note_taken(sent)
+    node.offers.append((message.term, sent))
     node.log, node.other_logs = sent, [each for each in logs if each != sent]
 
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from msgspec.structs import replace
+
 from kubeproof.conformance.systems.raft.paper import messages, rules, run_steps
 from kubeproof.conformance.systems.raft.paper.run_steps import RunCluster, RunServer
 from kubeproof.conformance.systems.raft.paper.sentences import event_sentence
@@ -265,8 +267,10 @@ def _ready(cluster: RunCluster, node: RunServer, event: events.Ready) -> None:
 
 
 def _send(cluster: RunCluster, node: RunServer, event: events.Send) -> None:
-    _observe(cluster, node, event.state)
-    message = event.message
+    message, state = event.message, event.state
+    if state is not None and message.type == "MsgVoteResp" and state.vote == "":  # it may show the state before the vote
+        state = replace(state, vote=None)
+    _observe(cluster, node, state)
     if message.type not in messages.JUDGED:
         return
     if message.type in messages.FROM_LEADER:

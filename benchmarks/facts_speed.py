@@ -1,0 +1,77 @@
+"""How fast the facts of a Raft cluster are checked, from file to verdict, and the memory that it takes.
+
+Wanted on one core: at least 300,000 facts a second, and a peak memory that does not grow with the length of a trace whose nodes
+compact their logs. Every entry is written, committed and applied by a fact of its own, so no batch makes a fact cheaper.
+"""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from collections.abc import Iterator
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from check_speed import peak_memory_mb
+from msgspec import json
+
+from kubeproof.conformance.check import check_file, check_merged
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+
+LENGTHS = (250_000, 1_000_000)
+NODES = ["1", "2", "3"]
+ENTRIES_A_TERM = 1000
+ENTRIES_A_SNAPSHOT = 2000
+
+
+def facts() -> Iterator[dict[str, Any]]:
+    """The endless run of a cluster whose leader changes now and then."""
+    yield from ({"node": node, "fact": "start", "voters": NODES} for node in NODES)
+    index = term = 0
+    while True:
+        term += 1
+        leader = NODES[term % len(NODES)]
+        nodes = sorted(NODES, key=lambda node: node != leader)
+        yield from ({"node": node, "fact": "vote", "term": term, "vote": leader} for node in nodes)
+        yield {"node": leader, "fact": "role", "role": "leader"}
+        for _ in range(ENTRIES_A_TERM):
+            index += 1
+            entry = {"term": term, "data": f"{index:016x}"}
+            yield from ({"node": node, "fact": "append", "index": index, "entries": [entry]} for node in nodes)
+            for node in nodes:
+                yield {"node": node, "fact": "commit", "index": index}
+                yield {"node": node, "fact": "apply", "index": index, **entry}
+                if index % ENTRIES_A_SNAPSHOT == 0:
+                    yield {"node": node, "fact": "snapshot", "index": index, "term": term, "restored": False}
+
+
+def write(path: Path, length: int, node: str | None = None) -> str:
+    """Write the beginning of the run, or the part of it that one node prints."""
+    with path.open("wb") as file:
+        file.writelines(json.encode(each) + b"\n" for each in islice(facts(), length) if node in (None, each["node"]))
+    return str(path)
+
+
+def rate(*paths: str) -> float:
+    """Facts in a processor second."""
+    begun = time.process_time()
+    result = check_file(paths[0], None, Limits()) if len(paths) == 1 else check_merged(paths, None, Limits())
+    if result.verdict is not Verdict.HOLDS:
+        raise SystemExit(f"{result.verdict}: {result.message}")
+    return int(str(result.details["events"])) / (time.process_time() - begun)
+
+
+def main() -> None:
+    """Print one line a figure."""
+    with tempfile.TemporaryDirectory() as folder:
+        for length in LENGTHS:
+            path = write(Path(folder, "all"), length)
+            print(f"{length:,} facts: {rate(path):,.0f} a second, peak memory {peak_memory_mb(Path(path)):.0f} MB")
+        paths = [write(Path(folder, node), LENGTHS[0], node) for node in NODES]
+        print(f"{LENGTHS[0]:,} facts in a file for each node, without a clock: {rate(*paths):,.0f} a second")
+
+
+if __name__ == "__main__":
+    main()
