@@ -101,7 +101,14 @@ def _opened(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limit
     return opened if isinstance(opened, Judged) else Opened(*opened, lambda line: (path, line), row.remark(first))
 
 
-def check_merged(paths: Sequence[str], format_: str | None, limits: Limits, invariants: Sequence[object] = ()) -> Result:
+def check_merged(
+    paths: Sequence[str],
+    format_: str | None,
+    limits: Limits,
+    invariants: Sequence[object] = (),
+    *,
+    clock_skew: float | None = None,
+) -> Result:
     """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
 
@@ -116,9 +123,13 @@ def check_merged(paths: Sequence[str], format_: str | None, limits: Limits, inva
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
         keywords = _keywords(paths[0], row, invariants)
+        if clock_skew is not None:
+            if not (isinstance(row, Format) and row.takes_clock_skew):
+                raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
+            keywords["clock_skew"] = clock_skew
         if isinstance(row, WholeFormat):
             return row.name, partial(row.merge, recordings, limits, **keywords)
-        merged = row.merge(recordings, limits)
+        merged = row.merge(recordings, limits, **keywords)
         if isinstance(merged, Opened):
             places.append(merged.place)
         return row.name, lambda: merged

@@ -31,6 +31,7 @@ def _formats() -> list[str]:
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content.")
 @click.option("--merge", is_flag=True, help="Check the files of several servers as one recording.")
+@click.option("--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ.")
 @click.option(
     "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
 )
@@ -44,6 +45,7 @@ def check(
     paths: tuple[str, ...],
     format_: str | None,
     merge: bool,
+    clock_skew: float | None,
     rules: str | None,
     all_violations: bool,
     model: str | None,
@@ -72,10 +74,13 @@ def check(
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
     if merge and rules is not None:
         raise click.UsageError("expected no --merge with --rules: a Run has the events of all nodes in one file")
+    if clock_skew is not None and not merge:
+        raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
     invariants = _invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
     if merge:
-        return report.judge("check", [" ".join(paths)], lambda _, limits: check_merged(paths, format_, limits, invariants), lines)
+        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew)
+        return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits), lines)
     if cluster is not None:
         judge = partial(_check_alone, model=model, **options)
         return report.judge("check", paths, judge, lines, cluster)

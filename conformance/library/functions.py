@@ -27,24 +27,25 @@ def check(
     *paths: Path,
     format_: str | None = None,
     rules: str | None = None,
+    clock_skew_s: float | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
     """Check a recorded run: a file, compressed or not, or a folder. Several files are one recording of several servers.
 
     The format is recognised by content. What cannot be read is `invalid`, and the message names the line. `rules` is
-    "raft" or "etcd", for a Run of Raft.
+    "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
     """
     from kubeproof.conformance.check import check_file, check_merged
 
     names, limits = [os.fspath(path) for path in paths], Limits(time_limit_s, memory_limit_mb)
     if not names:
         raise TypeError("check() needs a path")
-    if len(names) == 1:
+    if len(names) == 1 and clock_skew_s is None:
         return outcome(Checked, check_file(names[0], format_, limits, rules=rules))
     if rules is not None:
-        raise TypeError("check() takes one path with rules")
-    return outcome(Checked, check_merged(names, format_, limits))
+        raise TypeError("check() takes one path, and no clock_skew_s, with rules")
+    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s))
 
 
 def explore(

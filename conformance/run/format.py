@@ -71,7 +71,7 @@ class Format(NamedTuple):
     The first line that a row `recognises` decides the format; `begins` describes such a line for people. Several rows may be
     named `run`, one for each `system` whose Runs are judged. `merge` opens the recordings of several servers as one. `remark`
     returns what people should know of a recording with this first line. `open_by_rules` replaces `open` if the user chooses
-    one of several sets of rules.
+    one of several sets of rules. If it `takes_clock_skew`, `merge` has a further argument `clock_skew`, in seconds.
     """
 
     name: str
@@ -82,6 +82,7 @@ class Format(NamedTuple):
     merge: Callable[[Sequence[Recording], Limits], Opened | Judged] | None = None
     remark: Callable[[bytes], str] = lambda _: ""
     open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
+    takes_clock_skew: bool = False
 
 
 class Evidence(NamedTuple):

@@ -59,10 +59,12 @@ def _is_of_trace(line: bytes) -> bool:
         return False
 
 
-def _judge_facts(recordings: Sequence[Recording], limits: Limits, *, merges: bool = True) -> Judged:
+def _judge_facts(
+    recordings: Sequence[Recording], limits: Limits, *, merges: bool = True, clock_skew: float | None = None
+) -> Judged:
     from kubeproof.conformance.systems.raft.facts.judge import judge
 
-    return judge(recordings, limits, merges=merges)
+    return judge(recordings, limits, merges=merges, clock_skew=clock_skew)
 
 
 def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
@@ -79,5 +81,12 @@ def _is_of_facts(line: bytes) -> bool:
 FORMATS = (
     run_format("raft", _open_run)._replace(open_by_rules={name: partial(_open_run, rules=name) for name in RULES}),
     Format("etcd-raft", _is_of_trace, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
-    Format("raft-facts", _is_of_facts, _open_facts, '"node" and "fact" (a fact of a Raft node)', merge=_judge_facts),
+    Format(
+        "raft-facts",
+        _is_of_facts,
+        _open_facts,
+        '"node" and "fact" (a fact of a Raft node)',
+        merge=_judge_facts,
+        takes_clock_skew=True,
+    ),
 )

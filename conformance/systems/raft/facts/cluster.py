@@ -36,6 +36,7 @@ class FactServer(Server):
         "held_in_time",
         "log_line",
         "members",
+        "passed",
         "unnamed_votes",
         "unstored",
         "unstored_logs",
@@ -44,6 +45,8 @@ class FactServer(Server):
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
         self.members = NOBODY
+        # The entries that its state machine has last passed over.
+        self.passed = range(0)
         self.base = self.log_line = self.changed_through = 0
         # By term: the last entry of that term that the node has ever stored, and, if less, the last that it stored in that term.
         self.held: dict[int | None, int] = {}

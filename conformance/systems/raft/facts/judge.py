@@ -8,20 +8,26 @@ from kubeproof.conformance.run import format as formats
 from kubeproof.conformance.run.format import Evidence, Judged, Recording
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
-from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster
+from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order, line_of
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.facts.sentences import fact_sentence
+from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.violation import Violation
 
 
-def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool) -> Judged:
-    """The verdicts. With `merges` the facts of different nodes may be in any order. Raises InvalidInput."""
+def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None = None) -> Judged:
+    """The verdicts. With `merges` the facts of different nodes may be in any order. Raises InvalidInput.
+
+    `clock_skew` replaces that of the version lines.
+    """
     readers = [FactReader(path, blocks, limits) for path, blocks in recordings]
-    order = Order(readers, merges=merges)
+    order = Order(readers, merges=merges, clock_skew=clock_skew)
     cluster = order.cluster
 
     def place(number: int) -> tuple[str, int]:
-        return recordings[number >> LINE_BITS].path, number & ((1 << LINE_BITS) - 1)
+        return recordings[number >> LINE_BITS].path, line_of(number)
 
     def judged(verdict: Verdict, remark: str = "") -> Judged:
         remarks = "; ".join(filter(None, dict.fromkeys((remark, *(each.remark for each in readers)))))
@@ -37,18 +43,25 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool) -> J
         if not isinstance(error, Violation):
             raise InvalidInput(*place(failure.number), str(error)) from error
         error.happened = fact_sentence(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
-        shown = [each for each in error.evidence if each.line != failure.number]
-        evidence = [Evidence(*place(line), what) for line, what in (*shown, (failure.number, shortened(error.happened)))]
+        causes = [each for each in error.evidence if each.line != failure.number]
+        evidence = [Evidence(*place(line), what) for line, what in (*causes, (failure.number, shortened(error.happened)))]
         result = judged(Verdict.HOLDS)
         return result._replace(
             events=order.count + merges,
             properties={**result.properties, error.property: Verdict.VIOLATED},
             not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
-            violations=[formats.Violation(error.property, error.message, evidence)],
+            violations=[formats.Violation(error.property, error.message, evidence, advice=_advice(cluster, error))],
             details={**result.details, "line": None if merges else failure.number, "node": error.node},
         )
     for node, number in cluster.expected.items():
         if node not in cluster.nodes:
             advice = "give the files of all nodes, with --merge; for a node that never runs, print a start"
             raise InvalidInput(*place(number), f"expected facts of node {node}, which is named here: {advice}")
-    return judged(Verdict.HOLDS)
+    silent = sorted({voter for node in cluster.nodes.values() for voter in node.members.voters} - cluster.nodes.keys())
+    return judged(Verdict.HOLDS, f"no facts of the added voters {shown(tuple(silent))}" if silent else "")
+
+
+def _advice(cluster: FactCluster, violation: Violation) -> str:
+    if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
+        return "each write counts as durable once it is printed; if the library defers its writes, print `stored` too"
+    return ""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.raft.facts import quorums
+from kubeproof.conformance.systems.raft.facts import damage, quorums
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix, new_tuple
 from kubeproof.conformance.systems.raft.trace.properties import (
     LEADER_APPEND_ONLY,
     LOG_MATCHING,
@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 )
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
+_CHECKED_BY_APPEND = LOG_MATCHING.id, LEADER_APPEND_ONLY.id
 _FORGET_EVERY = 4096
 """Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
 
@@ -29,7 +30,7 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     else:
         log = _replace(cluster, node, fact.index, entries)
     node.log_line = cluster.line
-    cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
+    cluster.checked.add(_CHECKED_BY_APPEND[node.role == "StateLeader"])
     if not cluster.defers_writes:
         store(cluster, node, log)
     elif fact.write is not None:
@@ -39,10 +40,7 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
 def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequence[Entry]) -> Log:
     old = node.log
     if index > old.last:
-        raise CannotBeJudged(
-            f"index: expected at most {old.last + 1}, got {index}: the log of node {node.id} has a gap; "
-            "a hook for append or snapshot is probably missing, or its lines are out of order"
-        )
+        raise damage.gap(node, index)
     if node.role == "StateLeader":
         reason = f"it replaces entry {index} while it leads term {node.term}"
         evidence = (cluster.reigns[node.term].evidence(), node.last_append())
@@ -63,13 +61,21 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
 
 def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
     """A log with more entries, none of them newer than `term`. Entries of the same index and term end the same log."""
+    segment, last = log
     for entry in entries:
-        before, log = log, log.append(entry.term, entry.data)
-        if log.segment is not before.segment:
+        if entry.term == segment.term and entry.config is None is entry.changes and segment.fits(last + 1, entry.data):
+            last += 1
+            if last > segment.last:
+                segment.last = last
+            continue
+        before = Log(segment, last)
+        log = before.append(entry.term, entry.data)
+        if log.segment is not segment:
             _begin_segment(cluster, node, before, log, term)
         if entry.config is not None or entry.changes is not None:
             _note_change(cluster, node, before, log, entry)
-    return log
+        segment, last = log
+    return new_tuple(Log, (segment, last))
 
 
 def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:

@@ -14,15 +14,23 @@ from math import inf, isnan
 from typing import NamedTuple
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.raft.facts import lines, steps
+from kubeproof.conformance.systems.raft.facts import damage, lines, steps
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, Premature
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.trace.times import seconds
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
-_NEXT_TIMES = 100
+_LOOK_BEHIND = 1000
+"""So many facts after a violation are read to see whether the trace is damaged."""
+_ENTRIES_AHEAD = 256
+"""Without a clock, a node gets at most so far ahead of the others, whose entries it must not have forgotten yet."""
 LINE_BITS = 40
 """The number of a fact has its line in so many bits, and its file above them."""
+
+
+def line_of(number: int) -> int:
+    """The line of a fact in its file."""
+    return number & ((1 << LINE_BITS) - 1)
 
 
 class Failure(Exception):
@@ -37,10 +45,12 @@ class Failure(Exception):
 class Order:
     """Gives the facts to the steps, and counts them. Its methods raise Failure."""
 
-    def __init__(self, readers: Sequence[FactReader], *, merges: bool) -> None:
+    def __init__(self, readers: Sequence[FactReader], *, merges: bool, clock_skew: float | None) -> None:
         versions = [each for reader in readers for each in reader.versions]
         self.count = 0
         self.skew = max((skew for _, skew in versions if skew is not None), default=None)
+        if clock_skew is not None:
+            self.skew = clock_skew
         self.is_exact = any(ordered for ordered, _ in versions)
         hooks = {hook for reader in readers for hook in reader.hooks}
         self.cluster = FactCluster(hooks, has_real_order=not merges or self.skew is not None)
@@ -67,6 +77,23 @@ class Order:
         reason = "time: expected the facts of a node in the order of their times, but this one is older than the one before"
         return Failure(*self._goes_back, CannotBeJudged(f"{reason}; print them under one lock, or sort them"))
 
+    def _reviewed(
+        self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged, following: Sequence[damage.Numbered]
+    ) -> Failure:
+        """A violation stands unless the facts after it show that the trace is damaged."""
+        node = self.cluster.nodes.get(error.node) if isinstance(error, Violation) else None
+        if node is not None and not isinstance(fact, lines.Start | lines.Append | lines.Snapshot):
+            own = [each for each in following if str(each[1].node) == node.id]
+            if found := damage.next_gap(node, own):
+                return Failure(*found[0], found[1])
+            if isinstance(fact, lines.Apply) and not self.is_exact and (late := damage.late_apply(node, (number, fact), own)):
+                early = node.applied_line if late == number else number
+                return Failure(early, fact, damage.out_of_order("the apply of an earlier entry", line_of(late)))
+        if not self._merges:  # what comes too early may be the fact itself
+            for each in following:
+                self._time(*each)
+        return self._failure(number, fact, error)
+
     # ---- one file
 
     def follow(self) -> None:
@@ -86,16 +113,9 @@ class Order:
         except Premature as premature:
             raise self._search(line, fact, premature, facts) from None
         except (Violation, CannotBeJudged) as error:
-            with suppress(InvalidInput):
-                self._look_at_next_times(facts)
-            raise self._failure(line, fact, error) from None
+            raise self._reviewed(line, fact, error, _first(facts)) from None
         finally:
             self.count = count
-
-    def _look_at_next_times(self, facts: Iterator[tuple[int, lines.Fact]]) -> None:
-        """What comes too early may be the fact at hand: those after it show that."""
-        for line, fact in islice(facts, _NEXT_TIMES if self._times else 0):
-            self._time(line, fact)
 
     def _search(self, line: int, fact: lines.Fact, premature: Premature, rest: Iterator[tuple[int, lines.Fact]]) -> Failure:
         """A fact lacks its cause. If that comes later in a file that may be out of order, the file is what is wrong."""
@@ -103,13 +123,13 @@ class Order:
         latest = inf if self.skew is None or fact.time is None else self._times.get(fact.node, inf) + self.skew
         ignored = {fact.node}
         for later_line, later in () if self.is_exact else rest:
-            if later.node in ignored or self._time(later_line, later) > latest:
+            if later.node in ignored or isinstance(later, lines.Apply) or self._time(later_line, later) > latest:
                 continue
             cluster.line = later_line
             try:
                 steps.take(cluster, later)
-            except CannotBeJudged as damage:
-                return Failure(later_line, later, damage)
+            except CannotBeJudged as lack:
+                return Failure(later_line, later, lack)
             except (Premature, Violation):
                 if isinstance(later, lines.Start | lines.Append | lines.Snapshot):
                     ignored.add(later.node)
@@ -118,7 +138,7 @@ class Order:
             with suppress(Premature):
                 with suppress(Violation):
                     steps.take(cluster, fact)
-                return Failure(line, fact, _out_of_order(premature.needs, later_line))
+                return Failure(line, fact, damage.out_of_order(premature.needs, later_line))
         return self._failure(line, fact, error)
 
     # ---- several files
@@ -128,21 +148,35 @@ class Order:
         files = [_File(at << LINE_BITS, reader.facts) for at, reader in enumerate(self._readers)]
         waiting: dict[str, _Waiting] = {}
         files = [each for each in files if self._read(each)]
-        while files:
-            file = min(files, key=lambda each: (each.node in waiting, each.key))
-            next_ = file.next
-            if self.skew is not None and file.node not in waiting:
-                self._require_in_time(waiting, next_.time)
-            if file.node in waiting:
-                waiting[file.node].facts.append(next_)
-            elif (premature := self._try(next_)) is not None:
-                waiting[file.node] = _Waiting(premature, deque((next_,)))
-            elif waiting:
+        try:
+            while files:
+                file = min(files, key=lambda each: (each.node in waiting, each.key))
+                if self.skew is not None and file.node not in waiting:
+                    self._require_in_time(waiting, file.next.time)
+                if not self._advance(file, waiting):
+                    files.remove(file)
                 self._resume(waiting)
-            if not self._read(file):
-                files.remove(file)
+        except Failure as failure:
+            following = [each[1:] for queue in waiting.values() for each in queue.facts]
+            for file in files:
+                following += [file.next[1:], *((file.first + line, fact) for line, fact in _first(file.facts))]
+            following = [each for each in following if each[0] != failure.number]
+            raise self._reviewed(failure.number, failure.fact, failure.error, following) from None
         if waiting:
             raise self._never(waiting)
+
+    def _advance(self, file: _File, waiting: dict[str, _Waiting]) -> bool:
+        """Judge the facts of a file that are equally early, until one has to wait. Returns whether the file has more."""
+        key = file.key
+        while True:
+            if (queue := waiting.get(file.node)) is not None:
+                queue.facts.append(file.next)
+            elif (premature := self._try(file.next)) is not None:
+                queue = waiting[file.node] = _Waiting(premature, deque((file.next,)))
+            if not self._read(file):
+                return False
+            if queue is not None or file.key != key:
+                return True
 
     def _read(self, file: _File) -> bool:
         """Read the next fact of a file, if there is one."""
@@ -151,7 +185,10 @@ class Order:
         number, fact = file.first + found[0], found[1]
         file.node, file.next = str(fact.node), _Numbered(self._time(number, fact), number, fact)
         node = self.cluster.nodes.get(file.node)
-        file.key = file.next.time, getattr(fact, "term", 0) or 0 if node is None else node.term
+        if node is None:
+            file.key = file.next.time, fact.term if isinstance(fact, lines.Start) else 0, 0
+        else:
+            file.key = file.next.time, node.term, node.log.last // _ENTRIES_AHEAD
         return True
 
     def _try(self, numbered: _Numbered) -> Premature | None:
@@ -167,7 +204,7 @@ class Order:
 
     def _resume(self, waiting: dict[str, _Waiting]) -> None:
         before = -1
-        while before != self.count:
+        while waiting and before != self.count:
             before = self.count
             for node, queue in list(waiting.items()):
                 while queue.facts and (premature := self._try(queue.facts[0])) is None:
@@ -200,11 +237,12 @@ class Order:
         return min(failures, key=lambda each: (isinstance(each[1].error, Violation), each[0]))[1]
 
 
-def _out_of_order(needs: str, line: int) -> CannotBeJudged:
-    return CannotBeJudged(
-        f"expected {needs} before this fact, but it takes until line {line}: the lines of the nodes are out of order "
-        '(--merge orders them), or a hook prints too late. If neither can be, say "ordered":true in the version line'
-    )
+def _first(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:
+    """The next facts, as far as they can be read."""
+    first: list[damage.Numbered] = []
+    with suppress(InvalidInput):
+        first.extend(islice(facts, _LOOK_BEHIND))
+    return first
 
 
 class _Numbered(NamedTuple):
@@ -221,7 +259,7 @@ class _File:
     facts: Iterator[tuple[int, lines.Fact]]
     next: _Numbered = field(init=False)
     node: str = ""
-    key: tuple[float, int] = (0, 0)
+    key: tuple[float, int, int] = (0, 0, 0)
 
 
 @dataclass(slots=True)

@@ -69,7 +69,7 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
         holders = {other.id for other in cluster.nodes.values() if other.held.get(term, 0) >= index}
     holders.add(node.id)
     voters, outgoing = node.members
-    if outgoing or 2 * len(holders.intersection(voters)) <= len(voters):
+    if outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case is spared the other memberships
         options = [each for each in (node.members, *cluster.memberships_of(node, index - 1)) if each != NOBODY]
         if not options:
             return True

@@ -48,6 +48,16 @@ class FactReader(LineDecoder[Fact]):
             raise self._error
         yield from ()
 
+    def _decode_whole(self, block: bytes, count: int) -> list[Fact | None] | None:
+        """The lines were unwrapped, so that each is blank or begins an object, and as many objects as lines are one a line."""
+        if block.startswith(b"\n") or b"\n\n" in block:
+            return None
+        try:
+            facts: list[Fact | None] = [*self._decoder.decode_lines(block)]
+        except (ValueError, RecursionError):
+            return None
+        return facts if len(facts) == count else None
+
     def decode_line(self, line: bytes, number: int) -> Fact | None:
         """Decode a fact. The version line is noted, and other lines are passed over unless they are a damaged fact."""
         if b'"fact"' not in line and b'"raft-facts"' not in line and not line.startswith(b'{"node"'):

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Mapping
 from typing import Any, cast
 
-from kubeproof.conformance.systems.raft.facts import lines, logs, quorums
+from kubeproof.conformance.systems.raft.facts import damage, lines, logs, quorums
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.paper import messages, rules
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
@@ -81,6 +82,7 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
     cluster.highest_term = max(cluster.highest_term, fact.term)
     node.begin(log, 0)
     node.term, node.vote, node.base = fact.term, vote, fact.base
+    node.passed = range(0)
     node.unstored.clear()
     node.unstored_logs.clear()
     node.term_line = node.vote_line = node.log_line = node.applied_line = line
@@ -202,9 +204,12 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         rules.require_commit_not_lower(node, index)
         return
     if index > node.log.last:
-        raise _beyond_log(node, index)
-    term = cluster.highest_term
-    if index > cluster.committed.last:
+        raise damage.gap(node, index)
+    term, committed = cluster.highest_term, cluster.committed
+    if index <= committed.last and node.log.segment is committed.segment and not node.matched:  # most commits are such
+        node.commit, node.commit_line, node.former = index, cluster.line, NOBODY
+        return
+    if index > committed.last:
         if node.role != "StateLeader":
             quorums.require_chosen(cluster, node, node.log.at(index))
         elif quorums.require_counted(cluster, node, index):
@@ -215,19 +220,13 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
     rules.commit(cluster, node, index, term)
 
 
-def _beyond_log(node: FactServer, index: int) -> CannotBeJudged:
-    return CannotBeJudged(
-        f"index: expected at most {node.log.last}, the last entry of node {node.id}, got {index}: "
-        "a hook for append or snapshot is probably missing, or its lines are out of order"
-    )
-
-
 def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     index, log = fact.index, node.log
     if index > node.commit:
         _apply_beyond_commit(cluster, node, index)
     if index - 1 != node.applied or node.snapshots:
         rules.require_next(node, index)
+        node.passed = range((node.applied or 0) + 1, 0 if node.base > (node.applied or 0) else index)
     segment = log.segment
     if index < segment.start or fact.term != segment.term or not segment.fits(index, fact.data):
         segment = safety.require_own_entry(node, index, fact.term, fact.data, node.last_append()).segment
@@ -235,13 +234,14 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     # A node that applies its log once more may have a later membership already.
     if index in segment.changes and index > node.changed_through and Log(segment, index) not in cluster.declared:
         node.changed_through = index
-        rules.require_agreement(cluster, node, Log(segment, index))
+        if lines.Config in cluster.hooks:
+            rules.require_agreement(cluster, node, Log(segment, index))
 
 
 def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> None:
     """Without a hook for the commit index, to apply an entry is to commit it."""
     if index > node.log.last:
-        raise _beyond_log(node, index)
+        raise damage.gap(node, index)
     term = cluster.highest_term
     if index > cluster.committed.last:
         log = node.log.at(index)
@@ -295,7 +295,7 @@ def _send(cluster: FactCluster, node: FactServer, fact: lines.Send) -> None:
         and lines.Append not in cluster.hooks
         and message.index > node.log.last
     ):
-        raise _beyond_log(node, message.index)
+        raise damage.gap(node, message.index)
     messages.send(cluster, node, message)
 
 

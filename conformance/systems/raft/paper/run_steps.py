@@ -80,6 +80,8 @@ class RunCluster(PaperCluster):
         # The number of entries with which the cluster is bootstrapped, and the members that nodes have begun with.
         self.bootstrap_length = 0
         self.first_members: set[str] = set()
+        # Those that a leader has proposed to add or remove.
+        self.changed_members: set[str] = set()
 
 
 # ---- memberships
@@ -91,11 +93,10 @@ def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> N
     is_first = not node.voters or node.starting or cluster.is_bootstrap(node.log)
     if is_first:
         cluster.first_members.update(voters)
-    elif not node.snapshots:
-        named = {member for log in (*node.logs(), *node.taken) for _, change in log.changes_after(0) for _, member in change}
+    else:
         added = set(voters) - {*node.voters, *cluster.first_members}
-        if unexplained := sorted((added | set(node.voters) - set(voters)) - named):
-            reason = f"it takes the voters {shown(voters)}, but no entry of its log adds or removes node {unexplained[0]}"
+        if unexplained := sorted((added | set(node.voters) - set(voters)) - cluster.changed_members):
+            reason = f"it takes the voters {shown(voters)}, but no change adds or removes node {unexplained[0]}"
             raise Violation(CONFIG_CHANGE, node.id, reason)
     node.former = node.membership()
     node.voters, node.outgoing = voters, tuple(sorted(args.voters_outgoing or ()))
@@ -280,6 +281,6 @@ def _count(cluster: RunCluster, node: RunServer, index: int) -> None:
     safety.require_entry_of_own_term(node, index, safety.acknowledgements(node))
     if not _has_quorum(node, holders) and not is_quorum(holders, node.former):
         raise safety.too_few_holders(node, node.membership(), index, holders, safety.acknowledgements(node))
-    if others and not _has_quorum(node, others) and node.former is NOBODY:
+    if others and not _has_quorum(node, others) and node.former == NOBODY:
         node.durable.keep_log(node.log.at(index), cluster.line)
     rules.commit(cluster, node, index, node.term)

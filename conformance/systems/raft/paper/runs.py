@@ -90,8 +90,9 @@ def _start(cluster: RunCluster, event: events.Start) -> None:
         cluster.checked.add(DURABLE_STATE.id)
         logs = _surviving(node, last)
     node.begin(logs[0], 0)
-    node.other_logs, node.starting, node.snapshots = logs[1:], True, [before]
-    node.applied, node.applied_line = event.args and event.args.applied, cluster.line
+    node.other_logs, node.starting = logs[1:], True
+    if event.args is not None and event.args.applied is not None:
+        node.applied, node.applied_line = max(event.args.applied, before), cluster.line
     run_steps.recover_commit(cluster, node, min(before, last))
 
 
@@ -242,6 +243,7 @@ def _change_conf(cluster: RunCluster, node: RunServer, event: events.ChangeConf)
         cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
         if (pending := node.log.last_change()) > cluster.committed.last:
             raise rules.second_change(cluster, node, pending)
+    cluster.changed_members.update(each.node for each in event.args.changes)
     node.announced_changes.append(tuple((each.type, each.node) for each in event.args.changes))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right, insort
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, empty_log
+from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment, empty_log, new_tuple
 from kubeproof.conformance.systems.raft.trace.node import Replica, Voters
 from kubeproof.conformance.systems.raft.trace.properties import LEADER_COMPLETENESS, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
@@ -139,7 +139,7 @@ class Ledger:
         if log.segment is not self.committed.segment and not log.has_prefix(self.committed):
             raise self._different_entries(node, log, field)
         self.committed = log
-        by = CommittedIn(term, index, self.line, node.id)
+        by = new_tuple(CommittedIn, (term, index, self.line, node.id))
         if self._committed_in and self._committed_in[-1].term == term and not (self._terms and self._terms[-1] > term):
             self._committed_in[-1] = by
             return

@@ -16,7 +16,7 @@ from typing import NamedTuple
 Change = tuple[tuple[str, str], ...]
 """A membership change: (type of change, node) each; empty for one that the source does not show, such as leaving a joint one."""
 
-_new = tuple.__new__
+new_tuple = tuple.__new__
 """It makes a named tuple in half the time of its constructor."""
 
 
@@ -134,7 +134,7 @@ class Log(NamedTuple):
         segment = self.segment
         while index < segment.start:
             segment = segment.jump if index < segment.jump.start else segment.parent
-        return _new(Log, (segment, index))
+        return new_tuple(Log, (segment, index))
 
     def has_prefix(self, other: Log) -> bool:
         """Whether `other` is this log or the beginning of it."""
@@ -178,9 +178,9 @@ class Log(NamedTuple):
             if index > segment.last:
                 segment.last = index
                 segment.fits(index, payload)
-                return _new(Log, (segment, index))
+                return new_tuple(Log, (segment, index))
             if segment.fits(index, payload):
-                return _new(Log, (segment, index))
+                return new_tuple(Log, (segment, index))
         siblings = segment.children.setdefault((index, term), [])
         for child in siblings:
             if child.fits(index, payload):

@@ -1,0 +1,272 @@
+"""Small traces: a planted bug for each property, what libraries may do, and damaged traces."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import jsonschema
+import pytest
+
+import kubeproof
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report.results import check_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.raft.facts import logs
+from kubeproof.conformance.systems.raft.trace.schema import STORED_FACTS, facts_schema, formatted
+from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text, without
+
+VOTERS = [1, 2, 3]
+A, B = {"term": 1, "data": "a"}, {"term": 1, "data": "b"}
+
+
+def say(node: int, fact: str, **fields: object) -> Fact:
+    return {"node": node, "fact": fact, **fields}
+
+
+def elect(leader: int, term: int, *others: int) -> list[Fact]:
+    return [*(say(each, "vote", term=term, vote=leader) for each in (leader, *others)), say(leader, "role", role="leader")]
+
+
+def append(index: int, entry: Fact, *nodes: int) -> list[Fact]:
+    return [say(each, "append", index=index, entries=[entry]) for each in nodes]
+
+
+def restart(node: int, **fields: object) -> Fact:
+    return say(node, "start", **{"term": 1, "vote": 1, "entries": [A], "voters": VOTERS, **fields})
+
+
+def message(kind: str, sender: int, to: int, **fields: object) -> list[Fact]:
+    body = {"type": kind, "from": sender, "to": to, "term": 1, **fields}
+    return [say(sender, "send", message=body), say(to, "receive", message=body)]
+
+
+def config(*voters: int) -> Fact:
+    return {"term": 1, "config": {"voters": voters}}
+
+
+STARTS = [say(each, "start", voters=VOTERS) for each in VOTERS]
+ELECTED = [*STARTS, *elect(1, 1, 2), say(3, "term", term=1)]
+APPLIED = [*ELECTED, *append(1, A, 1, 2), say(1, "commit", index=1), say(1, "apply", index=1, **A)]
+SECOND = [*APPLIED, *append(2, B, 1, 2), say(1, "commit", index=2)]
+THIRD = [*SECOND, *append(3, A, 1, 2), say(1, "commit", index=3)]
+CHANGE = {"term": 1, "changes": ["remove 3"]}
+ACKNOWLEDGEMENT = message("MsgAppResp", 2, 1, index=1)
+
+BUGS = {
+    "two leaders": ("election_safety", [*ELECTED, say(3, "role", role="leader")]),
+    "a second vote": ("one_vote_per_term", [*ELECTED, say(2, "vote", term=1, vote=3)]),
+    "a leader by its own vote": ("election_quorum", [*ELECTED, *elect(3, 2)]),
+    "a vote for a shorter log": (
+        "vote_up_to_date",
+        [*APPLIED, say(2, "term", term=2), *message("MsgVote", 3, 2, term=2), message("MsgVoteResp", 2, 3, term=2)[0]],
+    ),
+    "an older term": ("monotone_term", [*ELECTED, say(3, "term", term=0)]),
+    "a lower commit index": ("monotone_commit", [*SECOND, say(1, "commit", index=1)]),
+    "a commit alone": ("commit_quorum", [*ELECTED, *append(1, A, 1), say(1, "commit", index=1)]),
+    "a commit of what is not stored": (
+        "commit_quorum",
+        [*ELECTED[:5], say(2, "stored"), *ELECTED[5:], say(3, "stored"), *append(1, A, 1, 2), say(1, "commit", index=1)],
+    ),
+    "figure 8": (
+        "commit_quorum",
+        [*ELECTED, *append(1, A, 1), *elect(1, 3, 2), *append(1, A, 2), say(1, "commit", index=1)],
+    ),
+    "one half of a joint membership": (
+        "commit_quorum",
+        [
+            *APPLIED,
+            *append(2, {"term": 1, "config": {"voters": [1, 3], "outgoing": VOTERS}}, 1, 2),
+            *append(1, A, 3),
+            *append(2, {"term": 1, "config": {"voters": [1, 3], "outgoing": VOTERS}}, 3),
+            say(1, "commit", index=2),
+            *append(3, B, 1, 2),
+            say(1, "commit", index=3),
+        ],
+    ),
+    "other data": ("log_matching", [*APPLIED, *append(1, B, 3)]),
+    "a leader that truncates": ("leader_append_only", [*ELECTED, *append(1, A, 1), say(1, "append", index=1, entries=[])]),
+    "a follower that sends entries": ("leader_only", [*ELECTED, message("MsgApp", 2, 3)[0]]),
+    "a leader without a committed entry": ("leader_completeness", [*APPLIED, *elect(3, 2, 2)]),
+    "an entry applied twice": ("state_machine_safety", [*APPLIED, APPLIED[-1]]),
+    "an entry passed over": ("state_machine_safety", [*THIRD, say(1, "apply", index=3)]),
+    "another entry applied": ("state_machine_safety", [*SECOND, say(1, "apply", index=2, **A)]),
+    "an entry applied when stored": ("state_machine_safety", [*APPLIED, *append(2, B, 1), say(1, "apply", index=2)]),
+    "a replay into a kept state": ("state_machine_safety", [*APPLIED, restart(1, applied=1), APPLIED[-1]]),
+    "a replay after a snapshot was taken": (
+        "state_machine_safety",
+        [*SECOND, say(1, "apply", index=2), say(1, "snapshot", index=1, term=1, restored=False), say(1, "apply", index=2)],
+    ),
+    "a committed entry removed": (
+        "state_machine_safety",
+        [*APPLIED, say(2, "commit", index=1), say(2, "append", index=1, entries=[])],
+    ),
+    "a message from nowhere": ("message_origin", [*APPLIED, *message("MsgApp", 1, 2), message("MsgApp", 1, 3)[1]]),
+    "a change that one node skips": (
+        "config_change",
+        [*ELECTED, *append(1, CHANGE, 1, 2), say(1, "config", voters=[1, 2]), say(1, "apply", index=1), say(2, "apply", index=1)],
+    ),
+    "two changes at once": ("one_change_at_a_time", [*APPLIED, *append(2, config(1, 2), 1), *append(3, config(1), 1)]),
+    "a lost term": ("durable_state", [*APPLIED, restart(2, term=0)]),
+    "a lost vote": ("durable_state", [*APPLIED, restart(2, vote=None)]),
+    "a lost entry": ("durable_state", [*APPLIED, restart(2, entries=[])]),
+    "a response before its write": (
+        "durable_state",
+        [
+            *ELECTED[:5],
+            say(2, "stored"),
+            *ELECTED[5:],
+            *append(1, A, 1, 2),
+            ACKNOWLEDGEMENT[0],
+            restart(2, entries=[]),
+            ACKNOWLEDGEMENT[1],
+        ],
+    ),
+    "a panic": ("no_panic", [*ELECTED, say(2, "panic")]),
+}
+
+
+@pytest.mark.parametrize(("broken", "facts"), BUGS.values(), ids=BUGS)
+def test_a_bug_is_found_at_its_fact(broken: str, facts: list[Fact]) -> None:
+    found, explanation = outcome([ORDERED, *facts])
+    assert found == broken, explanation
+    assert explanation.rpartition("; ")[2].startswith(f"line {1 + len(facts)}: node {facts[-1]['node']} ")
+    assert outcome([ORDERED, *facts[:-1]])[0] == "holds"
+
+
+FREEDOMS = {
+    "a term that jumps": [*APPLIED, *elect(2, 40, 3)],
+    "a leader that goes on after a restart": [*APPLIED, restart(1), say(1, "role", role="leader"), *append(2, B, 1)],
+    "a restart with a write that was not printed": [*APPLIED, restart(2, term=2, vote=3, entries=[A, B])],
+    "a restart without a deferred write": [
+        *STARTS,
+        say(1, "vote", term=1, vote=1),
+        restart(1, term=0, vote="", entries=[]),
+        say(1, "stored"),
+    ],
+    "a restart without the second of two writes": [
+        *STARTS,
+        say(2, "vote", term=1, vote=1, write=1),
+        say(2, "vote", term=2, vote=3, write=2),
+        say(2, "stored", write=1),
+        restart(2, entries=[]),
+    ],
+    "a vote that cannot be named": [*APPLIED, restart(2, vote="?")],
+    "a follower before its leader": [*ELECTED, *append(1, A, 2, 1)],
+    "a no-op that is not applied": [
+        *ELECTED,
+        *append(1, {"term": 1, "data": ""}, 1, 2),
+        *append(2, A, 1, 2),
+        say(1, "apply", index=2),
+    ],
+    "a membership that counts from its append": [
+        *APPLIED,
+        *append(2, config(1, 2), 1, 2),
+        *append(3, config(1), 1),
+        say(1, "commit", index=3),
+    ],
+    "an older snapshot that is restored": [
+        *SECOND,
+        say(1, "apply", index=2),
+        say(1, "snapshot", index=1, term=1, restored=True),
+        say(1, "apply", index=2),
+    ],
+    "entries below a snapshot": [*SECOND, say(3, "snapshot", index=2, term=1), *append(1, A, 3), *append(3, A, 1, 3)],
+    "a bootstrap that commits itself": [STARTS[0], *append(1, config(*VOTERS), 1), say(1, "commit", index=1), *STARTS[1:]],
+}
+
+
+@pytest.mark.parametrize("facts", FREEDOMS.values(), ids=FREEDOMS)
+def test_what_raft_allows_holds(facts: list[Fact]) -> None:
+    assert outcome([ORDERED, *facts]) == outcome(*by_node(facts)) == ("holds", "")
+
+
+DAMAGES = {
+    "a node that the others need": ([each for each in APPLIED if each["node"] != 2], "node 2 has no facts"),
+    "a node that they do not need": ([each for each in APPLIED if each["node"] != 3], "expected facts of node 3"),
+    "no start": (APPLIED[1:], "the hook for start"),
+    "a fact after a crash": ([*APPLIED, say(2, "crash"), say(2, "term", term=2)], "after its crash"),
+    "no append": (without(APPLIED, "append"), "a hook for append or snapshot"),
+    "a gap": ([*APPLIED, *append(3, A, 2)], "has a gap"),
+    "a gap that shows after a violation": ([*APPLIED, *elect(3, 2, 2), *append(2, {"term": 2}, 3)], "has a gap"),
+    "no term": ([*APPLIED, *append(2, {"term": 2}, 2)], "the hook for term"),
+    "one node after the other": ([each for facts in by_node(APPLIED) for each in facts], "--merge orders"),
+    "a commit after its apply": ([*APPLIED[:-2], APPLIED[-1], APPLIED[-2]], "the hook for commit"),
+    "two applies exchanged": ([*THIRD, say(1, "apply", index=3), say(1, "apply", index=2)], "out of order"),
+    "times that go back": ([*STARTS, say(1, "term", term=2, time=9), say(1, "term", term=1, time=8)], "order of their times"),
+    "different snapshots at the first start": (
+        [say(1, "start", base=7, base_term=2), say(2, "start", base=5, base_term=2)],
+        "first start",
+    ),
+    "an unknown fact": ([*STARTS, say(1, "apend")], "file0:4: fact: expected"),
+    "an index 0": ([*STARTS, *append(0, A, 1)], "file0:4: index: expected"),
+    "a later version": ([ORDERED | {"version": 2}, *STARTS], "file0:1: version: expected 1"),
+}
+
+
+@pytest.mark.parametrize(("facts", "advice"), DAMAGES.values(), ids=DAMAGES)
+def test_a_damaged_trace_is_invalid(facts: list[Fact], advice: str) -> None:
+    verdict, explanation = outcome(facts)
+    assert verdict == "invalid", explanation
+    assert advice in explanation
+
+
+def test_a_violation_names_both_causes(tmp_path: Path) -> None:
+    (tmp_path / "log").write_bytes(text(BUGS["a lost vote"][1]))
+    assert [each.strip() for each in check_lines(check_file(str(tmp_path / "log"), None, Limits()))[1:4]] == [
+        "durable_state: node 2 has lost its vote for node 1 in term 1 in a restart",
+        "line 5: node 2 votes for node 1 in term 1",
+        "line 12: node 2 restarts in term 1 without a vote, and has the entries up to 1",
+    ]
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        lambda line: f"2026-01-01T00:00:00Z INFO raft: {line} caller=store.go\n[WARN] peers={{1 2}}\n",
+        lambda line: f'{line}\n{{"level":"info","msg":"a fact"}}\n\n',
+        lambda line: json.dumps({"level": "info", "msg": line}) + "\n",
+    ],
+)
+def test_facts_are_read_from_a_log(tmp_path: Path, form: object) -> None:
+    assert callable(form)
+    (tmp_path / "log").write_text("".join(form(json.dumps(each)) for each in (ORDERED, *BUGS["a commit alone"][1])))
+    result = kubeproof.check(tmp_path / "log")
+    assert (result.verdict, result.property) == ("violated", "commit_quorum")
+
+
+def test_a_clock_shows_that_a_majority_came_too_late(tmp_path: Path) -> None:
+    early = [
+        *ELECTED,
+        *append(1, A, 1),
+        say(1, "commit", index=1),
+        *append(1, A, 2),
+        *({**ELECTED[-1], "node": n} for n in (2, 3)),
+    ]
+    paths = [tmp_path / str(node) for node in VOTERS]
+    for path, facts in zip(paths, by_node([each | {"time": time} for time, each in enumerate(early)]), strict=True):
+        path.write_bytes(text(facts))
+    assert kubeproof.check(*paths, clock_skew_s=0.5).property == "commit_quorum"
+    assert kubeproof.check(*paths, clock_skew_s=1.5).properties["commit_quorum"] == "holds"
+    unclocked = kubeproof.check(*paths)
+    assert (unclocked.verdict, "commit_quorum" in unclocked.properties) == ("holds", False)
+
+
+def test_a_file_that_ends_early_is_invalid() -> None:
+    first, second, third = by_node(SECOND)
+    verdict, explanation = outcome(first, second[:-1], third)
+    assert (verdict, "has no more facts" in explanation) == ("invalid", True)
+
+
+def test_what_a_log_still_has_is_not_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(logs, "_FORGET_EVERY", 1)
+    compacted = [*THIRD, say(1, "snapshot", index=3, term=1)]
+    assert outcome([*compacted, say(2, "apply", index=1, **B)])[0] == "state_machine_safety"
+    assert outcome([*compacted, say(2, "apply", index=1, **A)])[0] == "holds"
+
+
+def test_the_stored_schema_describes_the_facts() -> None:
+    assert STORED_FACTS.read_bytes() == formatted(facts_schema), "store formatted(facts_schema) as facts-v1.schema.json"
+    validator = jsonschema.Draft202012Validator(facts_schema())
+    assert all(validator.is_valid(json.loads(text([each]))) for each in (ORDERED, *SECOND, *ACKNOWLEDGEMENT))
+    assert not any(map(validator.is_valid, (say(1, "apend"), say(1, "term"), {"fact": "crash"})))

@@ -1,0 +1,122 @@
+"""The reference's simulator as an independent source of facts and Runs, and systematic edits of its facts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cache
+
+import pytest
+
+from kubeproof.conformance.systems.raft.paper import RunChecker
+from kubeproof.conformance.systems.raft.simulation.plan import Plan, varied_plan
+from kubeproof.conformance.systems.raft.simulation.registry import BUGS
+from kubeproof.conformance.systems.raft.trace import Violation
+from kubeproof.conformance.systems.raft.trace.raft_events import Event
+from tests.conformance.systems.raft.facts.reference import printing_facts
+from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, without
+from tests.conformance.systems.raft.trace.simulated import planned_run, scheduled_run
+
+SAFETY = {name: bug for name, bug in BUGS.items() if bug.breaks != "liveness_after_heal"}
+# Their schedules break one of etcd's own precautions, and end before that does any harm.
+HARMLESS_SO_FAR = {
+    "campaign_with_unapplied_conf_change",
+    "unapplied_check_ignores_v2",
+    "unapplied_check_skipped_for_transfer",
+    "joint_conf_state_lost",
+}
+
+
+def holds_by_the_paper(run: list[Event], options: dict[str, object] | None = None) -> bool:
+    checker = RunChecker(options)
+    try:
+        for line, event in enumerate(run, 1):
+            checker.take(line, event)
+    except Violation:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 40))])
+def test_sound_runs_hold(seed: int) -> None:
+    plan = varied_plan(seed, 2500)
+    with printing_facts() as facts:
+        run = planned_run(plan)
+    states = without(facts, "send", "receive")
+    assert holds_by_the_paper(run, plan.options())
+    for each in (facts, states, without(states, "commit", "role")):
+        assert outcome([ORDERED, *each]) == outcome(*by_node(each)) == ("holds", "")
+
+
+@pytest.mark.parametrize("name", SAFETY)
+def test_a_documented_bug_is_found_and_its_control_holds(name: str) -> None:
+    bug = SAFETY[name]
+    for is_on in (False, True):
+        with printing_facts() as facts:
+            run = scheduled_run(bug, on=is_on)
+        is_harmful = is_on and name not in HARMLESS_SO_FAR
+        assert holds_by_the_paper(run) != is_harmful
+        for each in (facts, without(facts, "send", "receive")):
+            found, explanation = outcome([ORDERED, *each])
+            assert found != "invalid", explanation
+            assert (found != "holds") == (is_harmful and bug.breaks != "reads_are_linearizable"), (
+                explanation
+            )  # facts have no reads
+
+
+@cache
+def sound() -> list[Fact]:
+    with printing_facts() as facts:
+        planned_run(Plan(nodes=3, seed=2, events=900, faults=("crash", "partition"), reads=False, client_ms=25))
+    return without(facts, "send", "receive")
+
+
+def edits(facts: list[Fact]) -> Iterator[tuple[str, int, list[Fact]]]:
+    """Edits that no Raft can produce, each with the place of the fact that it replaces."""
+    for at, fact in enumerate(facts):
+        own = [each for each in facts[:at] if each["node"] == fact["node"]]
+        match fact:
+            case {"fact": "apply"}:
+                yield "applied twice", at, [fact, fact]
+                yield "other data applied", at, [fact | {"data": "other"}]
+                yield "other term applied", at, [fact | {"term": fact["term"] + 1}]
+            case {"fact": "append", "entries": [first, *others]}:
+                yield "appended with a gap", at, [fact | {"index": 1000}]
+                if any(
+                    each["fact"] == "append" and each["index"] == fact["index"] and each["entries"][0] == first
+                    for each in facts[:at]
+                ):
+                    yield "other data appended", at, [fact | {"entries": [first | {"data": "other"}, *others]}]
+            case {"fact": "vote"}:
+                yield "an older term", at, [fact, {"node": fact["node"], "fact": "term", "term": fact["term"] - 1}]
+                if fact["vote"]:
+                    yield "a second vote", at, [fact, fact | {"vote": fact["vote"] % 3 + 1}]
+            case {"fact": "role", "role": "leader"}:
+                yield "a second leader", at, [fact, fact | {"node": fact["node"] % 3 + 1}]
+                yield "a leader of the next term", at, [fact | {"term": fact["term"] + 1}]
+            case {"fact": "commit"}:
+                yield "a lower commit index", at, [fact, fact | {"index": fact["index"] - 1}]
+            case {"fact": "start"} if own:
+                yield "a lost term", at, [fact | {"term": 0}]
+                yield "a lost log", at, [fact | {"entries": [], "commit": 0}]
+
+
+def test_every_impossible_edit_is_detected() -> None:
+    facts = sound()
+    assert outcome([ORDERED, *facts]) == ("holds", "")
+    kinds = set()
+    for kind, at, new in edits(facts):
+        kinds.add(kind)
+        assert outcome([ORDERED, *facts[:at], *new, *facts[at + 1 :]])[0] != "holds", (kind, at)
+    assert len(kinds) == 12
+
+
+def test_lines_in_another_order_are_never_a_violation() -> None:
+    facts = sound()
+    for at in range(len(facts) - 1):
+        verdict, explanation = outcome([*facts[:at], facts[at + 1], facts[at], *facts[at + 2 :]])
+        assert verdict in ("holds", "invalid"), (at, explanation)
+
+
+@pytest.mark.parametrize("hook", ["start", "role", "append", "commit", "apply", "config", "crash", "vote"])
+def test_a_missing_hook_is_never_a_violation(hook: str) -> None:
+    assert outcome([ORDERED, *without(sound(), hook)])[0] == ("invalid" if hook in ("start", "append", "vote") else "holds")
