@@ -37,6 +37,7 @@ class FactServer(Server):
         "log_line",
         "members",
         "passed",
+        "stored_write",
         "unnamed_votes",
         "unstored",
         "unstored_logs",
@@ -54,12 +55,23 @@ class FactServer(Server):
         # What is written, but not durable yet, after the number of its write: terms with their votes, and logs.
         self.unstored: deque[tuple[int, int, str, Evidence]] = deque()
         self.unstored_logs: deque[tuple[int, Log]] = deque()
+        self.stored_write = -1
         # The terms in which it has a vote for an unknown node.
         self.unnamed_votes: set[int] = set()
+
+    def unstored_write(self, write: int | None) -> int:
+        """The number of a batch that is written now, 0 if it has none."""
+        if write is not None and write <= self.stored_write:
+            raise CannotBeJudged(
+                f"write: expected a number above {self.stored_write}, which is stored: the lines are out of order"
+            )
+        return write or 0
 
     def last_append(self) -> Evidence | None:
         """Where the log has last changed."""
         what = f"node {self.id} has the entries up to {self.log.last}, the last of term {self.log.last_term()}"
+        if self.durable.log.last < self.log.last:
+            what += f", but has stored only those up to {self.durable.log.last}"
         return Evidence(self.log_line, what) if self.log_line else None
 
 

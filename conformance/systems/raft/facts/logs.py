@@ -34,7 +34,7 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     if not cluster.defers_writes:
         store(cluster, node, log)
     elif fact.write is not None:
-        node.unstored_logs.append((fact.write, log))
+        node.unstored_logs.append((node.unstored_write(fact.write), log))
 
 
 def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequence[Entry]) -> Log:
@@ -164,7 +164,7 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     if not cluster.defers_writes:
         store(cluster, node, node.log)
     elif fact.write is not None:
-        node.unstored_logs.append((fact.write, node.log))
+        node.unstored_logs.append((node.unstored_write(fact.write), node.log))
     forget_compacted(cluster, fact.index)
 
 

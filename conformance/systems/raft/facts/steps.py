@@ -82,7 +82,7 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
     cluster.highest_term = max(cluster.highest_term, fact.term)
     node.begin(log, 0)
     node.term, node.vote, node.base = fact.term, vote, fact.base
-    node.passed = range(0)
+    node.passed, node.stored_write = range(0), -1
     node.unstored.clear()
     node.unstored_logs.clear()
     node.term_line = node.vote_line = node.log_line = node.applied_line = line
@@ -137,7 +137,7 @@ def _vote(cluster: FactCluster, node: FactServer, fact: lines.Vote) -> None:
 
 
 def _write(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote, vote: str, what: str) -> None:
-    node.unstored.append((fact.write or 0, fact.term, vote, Evidence(cluster.line, what)))
+    node.unstored.append((node.unstored_write(fact.write), fact.term, vote, Evidence(cluster.line, what)))
     if not cluster.defers_writes:
         _store_votes(cluster, node, None)
 
@@ -167,6 +167,8 @@ def _stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
         log = node.log if fact.index is None else node.log.at(min(fact.index, node.log.last))
         if log.last > node.durable.log.last:
             logs.store(cluster, node, log)
+    else:
+        node.stored_write = fact.write
 
 
 def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:

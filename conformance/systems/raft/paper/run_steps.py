@@ -207,7 +207,8 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
         node.durable.replace(sent)
     node.note_taken(sent)
     node.offers.append((message.term, sent))
-    node.log, node.other_logs = sent, [each for each in logs if each != sent]
+    if node.role != "StateLeader":  # which steps down first
+        node.log, node.other_logs = sent, [each for each in logs if each != sent]
 
 
 def _lost_source(cluster: RunCluster, append: Message) -> Log | None:

@@ -73,6 +73,17 @@ FREEDOMS = {
         do(1, "commit", commit=4),
     ],
     "a thread of a deposed leader": [*COMMITTED, do(1, "become_follower", term=6), *append(3, 1)],
+    "a leader that an append deposes": [
+        *COMMITTED,
+        do(2, "become_candidate", term=6),
+        *message("MsgVote", 2, 3, 6, index=2, log_term=5),
+        *message("MsgVoteResp", 3, 2, 6),
+        do(2, "become_leader"),
+        do(2, "replicate"),
+        *message("MsgApp", 2, 1, 6, index=2, log_term=5, entry_count=1),
+        do(1, "become_follower", term=6, last_index=2),
+        *message("MsgAppResp", 1, 2, 6, index=3),
+    ],
     "a leader that goes on after a restart": [*COMMITTED, *start(1, 2, 5, "1"), do(1, "become_leader"), propose(3)],
     "a restart without an entry that was not acknowledged": [*SENT, *start(2, 1, 5, "1")],
 }
