@@ -1,4 +1,4 @@
-"""Every console example in the README and in docs/ is run, and prints what it says it prints.
+"""Every console example in docs/ is run, and prints what it says it prints. packaging/test_wheel.py runs those of the README.
 
 In a block marked `console`, a line `$ command` is run from the project's root with .venv/bin first on the path; the lines behind
 it are its expected output, where `...` stands for anything. `console exit=1` names another exit code than 0. A block whose
@@ -149,5 +149,5 @@ def test_excerpts_are_in_their_files(page: str, file: str, text: str) -> None:
 
 
 def test_there_are_examples() -> None:
-    assert {"README.md"} <= {example.page for example in examples()}
+    assert {"docs/start.md"} <= {example.page for example in examples()}
     assert {"CONTRIBUTING.md"} <= {page for page, _, _ in excerpts()}

@@ -8,17 +8,23 @@ from pathlib import Path
 
 from playwright.sync_api import sync_playwright
 
-SHOWN = "election-no-fencing"
+EXAMPLES = Path(__file__).parents[2] / "conformance/cli/examples"
+PICTURES = {
+    "report.png": (["explore", "election-no-fencing", "--report"], ".run"),
+    "incident.png": (["report", str(EXAMPLES / "failover"), "--out"], ".time-axis"),
+}
+"""For each file, the command that writes a page, and the element of that page."""
 
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         page_file = Path(folder) / "report.html"
-        subprocess.run([sys.executable, "-m", "kubeproof", "explore", SHOWN, "--report", page_file], check=False)
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
         page = browser.new_page(viewport={"width": 900, "height": 700}, device_scale_factor=2)
-        page.goto(page_file.as_uri())
-        page.locator(".run").screenshot(path=Path(__file__).with_name("report.png"))
+        for name, (command, element) in PICTURES.items():
+            subprocess.run([sys.executable, "-m", "kubeproof", *command, page_file], check=False)
+            page.goto(page_file.as_uri())
+            page.locator(element).screenshot(path=Path(__file__).with_name(name))
         browser.close()
 
 

@@ -12,6 +12,8 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.test_documentation import check_output, commands_in, environment
+
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("conformance", "impl", "models", "traces")
 
@@ -45,16 +47,31 @@ def test_nothing_is_missing(site: Path) -> None:
 def test_the_description_has_no_links_into_the_repository(site: Path) -> None:
     [metadata] = site.glob("*.dist-info/METADATA")
     text = metadata.read_text()
-    assert "proofs, specifications" in text
+    assert "Architecture, contributing, changelog" in text
     assert not re.findall(r"\]\((?!https?:)", text)
 
 
 def test_it_runs_as_a_module(site: Path, tmp_path: Path) -> None:
     def python(*arguments: str) -> str:
-        environment = os.environ | {"PYTHONPATH": str(site)}
+        variables = os.environ | {"PYTHONPATH": str(site)}
         command = [sys.executable, *arguments]
-        return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True).stdout
+        return subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=True).stdout
 
     assert python("-c", "import kubeproof; print(kubeproof.__file__)").strip() == str(site / "kubeproof/__init__.py")
     assert python("-m", "kubeproof", "--version").endswith("version 0.1.0\n")
     assert python("-m", "kubeproof", "check", str(site / "kubeproof/traces/good-plain.ndjson")).startswith("HOLDS")
+
+
+def test_the_examples_of_the_readme_work_in_an_empty_folder(site: Path, tmp_path: Path) -> None:
+    readme = ROOT / "README.md"
+    blocks = re.findall(r"^```console wheel(?: exit=(\d+))?\n(.*?)^```$", readme.read_text(), re.MULTILINE | re.DOTALL)
+    examples = [example for code, block in blocks for example in commands_in(readme, block, code)]
+    assert len(examples) == readme.read_text().count("\n$ ") > 0
+    (folder := tmp_path / "empty").mkdir()
+    variables = environment(tmp_path) | {"PYTHONPATH": str(site), "HOME": str(tmp_path)}
+    for example in examples:
+        done = subprocess.run(
+            ["bash", "-c", example.command], cwd=folder, env=variables, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == example.exit_code, done.stdout + done.stderr
+        check_output(example, done.stdout)
