@@ -21,6 +21,7 @@ setup(
         "kubeproof.conformance.nodes": ["*.schema.json"],
         "kubeproof.conformance.nodes.etcd_raft_go": ["*.go", "go.mod", "go.sum"],
         "kubeproof.conformance.record.kubernetes": ["everyday.ndjson"],
+        "kubeproof.conformance.recorders": ["*/*.go", "*/Cargo.toml", "*/src/*.rs", "python/*.py"],
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.scenarios": ["*/*.yaml"],
         "kubeproof.conformance.systems.raft.interaction": ["testdata/*.txt"],

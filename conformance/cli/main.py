@@ -27,6 +27,7 @@ from kubeproof.conformance.cli.operator import operator
 from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written
 from kubeproof.conformance.cli.prove import prove, spec
 from kubeproof.conformance.cli.record import record
+from kubeproof.conformance.cli.recorder import recorder
 from kubeproof.conformance.cli.replay import replay
 from kubeproof.conformance.cli.schedule import schedule
 from kubeproof.conformance.cli.serve import serve
@@ -49,6 +50,7 @@ GROUPS = {
         check,
         report,
         record,
+        recorder,
         schedule,
         failover_time,
         compare,

@@ -1,0 +1,41 @@
+"""`kubeproof recorder`."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import click
+
+from kubeproof.conformance.recorders import RECORDERS
+from kubeproof.conformance.report.results import printable
+
+
+@click.command()
+@click.argument("library", type=click.Choice(list(RECORDERS)))
+@click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
+def recorder(library: str, folder: Path) -> int:
+    """Copy the recorder of a Raft library into your project.
+
+    A recorder is a small wrapper around the published library. It writes a trace that `kubeproof check` reads. No file in
+    FOLDER is overwritten.
+
+    \b
+    Examples:
+      kubeproof recorder hashicorp-raft internal/recorder
+      kubeproof recorder openraft crates/recorder
+    """
+    chosen = RECORDERS[library]
+    sources = {folder / name: (chosen.folder / name).read_bytes() for name in chosen.files}
+    try:
+        for path, source in sources.items():
+            if path.exists() and path.read_bytes() != source:
+                raise click.ClickException(printable(f"{path} exists already: remove it, or name another folder"))
+        for path, source in sources.items():
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(source)
+    except OSError as error:
+        raise click.ClickException(printable(f"cannot write to {error.filename or folder}: {error.strerror}")) from None
+    click.echo(f"Copied {', '.join(chosen.files)}.")
+    click.echo(printable(f"Next: {chosen.usage.format(folder=shlex.quote(str(folder)))}."))
+    return 0
