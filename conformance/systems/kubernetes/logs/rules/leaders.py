@@ -69,14 +69,11 @@ class Leaders(Candidates):
 
     def sighted_again(self, version: Version, sighting: Sighting) -> None:
         request = sighting.request
-        if (
-            sighting.source == facts.WRITE
-            and request
-            and sighting.resource not in UNGUARDED
-            and self.processes.roles(request.actor)
-        ):
+        if sighting.source == facts.WRITE and request and sighting.resource not in UNGUARDED:
+            # Only one of the writes that return a version stays its `write`, and that may be the request of a user.
             for each in filter(None, (version.write, request)):
-                self._take(each, version.what)
+                if self.processes.roles(each.actor):
+                    self._take(each, version.what)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
         request = outcome.request
