@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import signal
 import subprocess
 import sys
@@ -13,11 +14,14 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.record.etcd.client import User
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record_running
 from kubeproof.conformance.record.etcd.endpoint import Security, connect
 from kubeproof.conformance.record.etcd.record import Plan
+from kubeproof.conformance.record.etcd.server import environment, running
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.run.limits import Limits
+from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 
 KUBEPROOF = Path(sys.executable).with_name("kubeproof")
 
@@ -60,3 +64,42 @@ def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:
 def test_what_is_no_endpoint(endpoint: str, tmp_path: Path) -> None:
     with pytest.raises(CannotBeRecorded, match="--endpoint: expected a URL"):
         record_running(endpoint, Plan(), str(tmp_path / "run"))
+
+
+@pytest.mark.parametrize(
+    ("endpoint", "security", "problem"),
+    [
+        ("http://root:secret@127.0.0.1:1", Security(), "expected a URL without a user; name the user with --user$"),
+        ("http://127.0.0.1:1", Security(cacert=__file__), "expected https://"),
+        ("127.0.0.1:1", Security(cacert=__file__), "--cacert: .* expected certificates in PEM"),
+        ("127.0.0.1:1", Security(cacert="none"), "--cacert: none: cannot be read"),
+        ("127.0.0.1:1", Security(cert=__file__), "expected both --cert and --key"),
+        ("127.0.0.1:1", Security(cert=__file__, key=__file__), "expected a certificate and its unencrypted key"),
+    ],
+)
+def test_credentials_that_cannot_be_used(endpoint: str, security: Security, problem: str, tmp_path: Path) -> None:
+    with pytest.raises(CannotBeRecorded, match=problem):
+        record_running(endpoint, Plan(), str(tmp_path / "run"), security)
+
+
+@needs_etcd
+@pytest.mark.skipif(not shutil.which("etcdctl"), reason="no etcdctl is installed")
+def test_users(tmp_path: Path) -> None:
+    assert BINARY is not None
+    out = tmp_path / "run"
+    with running(BINARY, more=(*IMPATIENT, "--bcrypt-cost=4")) as cluster:
+        url = f"http://127.0.0.1:{cluster.members[0].client_port}"
+
+        def record(name: str, password: str) -> None:
+            record_running(url, Plan(operations=20), str(out), Security(user=User(name, password)))
+
+        record("root", "not needed yet")
+        roles = "role add r", "role grant-permission r read /kubeproof/ --prefix", "user grant-role reader r"
+        for words in ("user add root:secret", "user add reader:secret", *roles, "auth enable"):
+            subprocess.run(["etcdctl", "--endpoints", url, *words.split()], env=environment(), check=True, capture_output=True)
+        record("root", "secret")
+        assert (check_file(str(out), None, Limits()).verdict, "secret" in out.read_text()) == ("holds", False)
+        with pytest.raises(CannotBeRecorded, match="invalid user ID or password"):
+            record("root", "wrong")
+        with pytest.raises(CannotBeRecorded, match="permission denied: expected a role"):
+            record("reader", "secret")

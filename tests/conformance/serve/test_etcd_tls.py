@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.record.etcd.endpoint import Security, connect
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate, certificate
 from kubeproof.impl.store.requests import PutRequest, PutResponse
@@ -71,6 +72,8 @@ def test_which_clients_are_served(options: str, accepted: list[str | None]) -> N
                 each for each in (None, "client", "other") if writes(grpc.secure_channel(address, credentials(each)))
             ] == accepted
             assert not writes(grpc.insecure_channel(address))
+            with connect(address, Security("server.crt", "client.crt", "client.key"), 30) as recorder:
+                assert "resp" in recorder.ask("Range", {"key": "a"})
         finally:
             process.terminate()
 
