@@ -21,7 +21,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
   const controls = { "Zoom in": () => zoom(1 / 3), "Zoom out": () => zoom(3), Earlier: () => move(-0.5), Later: () => move(0.5), All: () => around(items) };
   for (const [name, next] of Object.entries(controls)) make(bar, "button", "", name).onclick = () => { shown = next(); draw(); };
 
-  const story = make(root, "ol", "story");
+  const story = make(root, "ol", "sentences");
   for (const sentence of sentences) {
     const button = make(make(story, "li"), "button", sentence.kind, `${stamp(sentence.time).slice(11, 19)} ${sentence.what}`);
     button.onclick = () => open(sentence);

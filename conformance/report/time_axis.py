@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
+import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, cast
@@ -14,6 +16,11 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 LONGEST_TEXT = 4000
 """So many characters of a line are put into a page."""
+VIOLATIONS = "violations"
+"""The lane of the violations that are not about one component."""
+_RED = ("wrong", "unfenced")
+_TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"stageTimestamp", b"t1", b"t", b"timestamp")]
+"""The time of an audit event, of a client's request, of a watch event, and of an entry of Google. Exports escape the quotes."""
 
 
 def incident_lines(result: Result) -> list[str]:
@@ -37,16 +44,50 @@ def time_axis_of(result: Result) -> Mapping[str, Any] | None:
 
 
 def _incident(result: Result) -> Mapping[str, Any]:
-    return cast(Mapping[str, Any], result.details.get("incident") or {})
+    """The incident in a result, with a mark for each violation that it lacks, and a sentence for the first of each property."""
+    incident = cast(Mapping[str, Any], result.details.get("incident") or {})
+    lanes = {lane["name"]: lane for lane in incident.get("lanes", ())}
+    marked = {(mark["file"], mark["line"]) for lane in lanes.values() for mark in lane["marks"] if mark["kind"] in _RED}
+    marks = [*_marks(cast(Sequence[Any], result.details.get("violations", ())), marked)] if incident else []
+    if not marks:
+        return incident
+    lane = lanes.get(VIOLATIONS, {"name": VIOLATIONS, "bands": [], "marks": []})
+    lanes[VIOLATIONS] = lane | {"marks": [*lane["marks"], *(mark for _, mark in marks)]}
+    sentences = sorted([*incident["sentences"], *dict(marks[::-1]).values()], key=lambda each: each["time"])
+    return {**incident, "lanes": [*lanes.values()], "sentences": sentences}
+
+
+def _marks(violations: Sequence[Any], marked: set[tuple[str, int]]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Marks with their properties. The history is ordered by versions and keeps few times, so these are read from the lines."""
+    wanted: dict[str, dict[int, Any]] = defaultdict(dict)
+    for violation in violations:
+        for evidence in violation["evidence"][:1]:
+            if (evidence["file"], evidence["line"]) not in marked:
+                wanted[evidence["file"]].setdefault(evidence["line"], violation)
+    for path, by_line in wanted.items():
+        for line, text in sorted(_read(path, set(by_line))):
+            if (time := _time_in(text)) is not None:
+                name, message = by_line[line]["property"], by_line[line]["message"].removeprefix(f"line {line}: ")
+                yield name, {"time": time, "what": f"{name}: {message}", "file": path, "line": line, "kind": "wrong"}
+
+
+def _time_in(text: bytes) -> float | None:
+    """None for a line without a time, and for one with many records."""
+    times: list[bytes] = next(filter(None, (pattern.findall(text) for pattern in _TIMES)), [])
+    with suppress(ValueError, OverflowError):
+        if len(times) == 1 and (time := datetime.fromisoformat(times[0].decode())).tzinfo:
+            return time.astimezone(UTC).timestamp()
+    return None
 
 
 def _texts(path: str, wanted: set[int]) -> dict[int, str]:
-    """Standard input cannot be read again, nor can a line that is a whole export."""
-    texts: dict[int, str] = {}
+    return {number: text[:LONGEST_TEXT].decode(errors="replace").strip() for number, text in _read(path, wanted)}
+
+
+def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
+    """Standard input and pipes cannot be read again, nor can a line that is a whole export."""
     with suppress(InvalidInput):
-        for number, text in _lines(read_blocks(path) if path != "-" else (), wanted):
-            texts[number] = text[:LONGEST_TEXT].decode(errors="replace").strip()
-    return texts
+        yield from _lines(read_blocks(path) if path != "-" and os.path.isfile(path) else (), wanted)
 
 
 def _lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:

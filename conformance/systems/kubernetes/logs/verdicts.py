@@ -106,10 +106,10 @@ def _with_components(
     for lease, beliefs in beliefs_in(logs).items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
-        leases.draw_beliefs(beliefs, timeline, is_audited=bool(audited))
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
         known = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
         check_lease(beliefs, outcomes, known)
+        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
     leases.draw_hints(logs, timeline)
     violations = [*[each for _, each in outcomes.violations], *found.violations]
     violated = dict.fromkeys((each.property for each in violations), Verdict.VIOLATED)

@@ -19,6 +19,8 @@ BURST_S = 10.0
 """Equal hints within so many seconds of a first one are only counted."""
 LONGEST_MESSAGE = 1 << 14
 """Longer lines are dumps of objects."""
+AT_ONCE_S = 1.0
+"""Connections that break within this time have one cause."""
 
 _REPEATED = (Kind.HINT, Kind.UNREACHABLE)
 _LOGGER = re.compile(r"([\w.]*raft): ")
@@ -98,7 +100,7 @@ class ComponentLogs:
         entry = Entry(log, line, pattern.kind, *message.time, message.pid, member, int(term) if term else None, other, hint)
         if pattern.kind in _REPEATED:
             first = log.bursts.get((hint, "" if hint else other))
-            if first is not None and abs(entry.time - first.time) < BURST_S:
+            if first is not None and abs(entry.time - first.time) < (BURST_S if hint else AT_ONCE_S):
                 first.count += 1
                 return
             log.bursts[hint, "" if hint else other] = entry

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import pairwise
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Log
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief, overlaps
 from kubeproof.conformance.systems.kubernetes.logs.components.members import OF_LEASES
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
@@ -18,8 +18,11 @@ from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenc
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
-def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, *, is_audited: bool) -> None:
-    """Add what the candidates for one Lease have logged. If it `is_audited`, the audit log tells better who has acquired it."""
+def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collection[Entry], *, is_audited: bool) -> None:
+    """Add what the candidates for one Lease have logged. `wrong` are the lines that complete violations.
+
+    If the Lease `is_audited`, the audit log tells better who has acquired it.
+    """
     lease, late = _short(beliefs[0].lease), dict(overlaps(beliefs))
     for index, belief in enumerate(beliefs):
         name, first, last = belief.name, belief.first, belief.last
@@ -44,9 +47,8 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, *, is_audited: b
         if successor := late.get(belief):
             timeline.add(name, Band(end, last.time, "former", f"believes to hold {lease}", (last.log.path, last.line)))
             after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
-            timeline.add(
-                name, mark_of(last, Weight.LEADER, f"{name} gives up Lease {lease} only {after}: it was paused or stalled")
-            )
+            what = f"{name} gives up Lease {lease} only {after}: it was paused or stalled"
+            timeline.add(name, mark_of(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
         elif belief.is_given_up:
             how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"
             timeline.add(name, mark_of(last, Weight.FAULT, f"{name} {how} Lease {lease}"))
@@ -73,7 +75,7 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
         if previous is not None:
             gap = f"{lasting(max(0.0, first.time - previous.last.time))} without a renewal"
             timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
-            what = f"{name} acquires Lease {lease} from {_lane(previous.holder, lease)}, after {gap}"
+            what = f"{name} acquires Lease {lease} from {_host(previous.holder)}, after {gap}"
         timeline.add(name, Band(first.time, tenure.last.time, "leader", f"Lease {lease}", place(first.place)))
         timeline.add(name, Mark(first.time, Weight.LEADER if previous else Weight.HINT, what, place(first.place)))
 
@@ -83,7 +85,7 @@ def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timel
     lease, lines = _short(unfenced.lease), sorted(unfenced.writes)
     name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
     began = [each.first.time for each in tenures if each.holder == unfenced.holder and each.first.time <= lines[0].time]
-    holder = _lane(unfenced.holder, lease)
+    holder = _host(unfenced.holder)
     when = (
         f", {lasting(lines[0].time - max(began))} after {holder} has acquired Lease {lease}"
         if began
@@ -100,6 +102,10 @@ def _short(lease: str) -> str:
     return lease.removeprefix("kube-system/")
 
 
-def _lane(holder: str, lease: str) -> str:
+def _host(holder: str) -> str:
     """Components call themselves HOST_UUID, with a new uuid at each start."""
-    return f"{lease.rpartition('/')[2]} on {_UUID.sub('', holder)}" if _UUID.search(holder) else holder
+    return _UUID.sub("", holder)
+
+
+def _lane(holder: str, lease: str) -> str:
+    return f"{lease.rpartition('/')[2]} on {_host(holder)}" if _UUID.search(holder) else holder

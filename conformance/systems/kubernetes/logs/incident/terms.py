@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry
 from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.raft import Witness, witnesses
@@ -15,6 +15,8 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band
 
 LATE_S = 1.5
 """A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
+ELECTION_S = 30.0
+"""A connection that broke longer before an election is not its cause."""
 
 Entries = Sequence[tuple[str, Entry]]
 
@@ -39,10 +41,10 @@ def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
     for witness in witnesses(cluster):
         elected.setdefault((witness.term, witness.leader), witness)
     places = {entry: index for index, (_, entry) in enumerate(entries)}
-    previous = None
+    previous = cut_off = None
     for witness, next_ in zip_longest(elected.values(), [*elected.values()][1:]):
-        _draw_election(cluster, previous, witness, entries[: places[witness.entry]], timeline)
-        _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
+        _draw_election(cluster, previous, cut_off, witness, entries[: places[witness.entry]], timeline)
+        cut_off = _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
         previous = witness
 
 
@@ -70,9 +72,11 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
         has_stopped = any(each.kind is Kind.STOPS for each in process.entries)
 
 
-def _draw_election(cluster: Cluster, previous: Witness | None, witness: Witness, before: Entries, timeline: Timeline) -> None:
+def _draw_election(
+    cluster: Cluster, previous: Witness | None, cut_off: Entry | None, witness: Witness, before: Entries, timeline: Timeline
+) -> None:
     name, what = cluster.name(witness.leader), f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
-    lost = _last_loss(previous, witness, before) if previous is not None else None
+    lost = cut_off or (_last_loss(previous, witness, before) if previous is not None else None)
     if previous is not None and previous.leader != witness.leader:
         what += f" in place of {cluster.name(previous.leader)}"
     if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
@@ -96,21 +100,25 @@ def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | 
     return max(losses.values(), key=lambda each: each.time) if is_telling else None
 
 
-def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after: Entries, timeline: Timeline) -> None:
+def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after: Entries, timeline: Timeline) -> Entry | None:
+    """Returns the line from which on its leader was unreachable, if the term has ended so."""
     name, begin, place = cluster.name(witness.leader), witness.entry.time, (witness.entry.log.path, witness.entry.line)
     own = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
     end = min(own.time if own else inf, next_.entry.time if next_ else inf)
+    cut_off = None
     if next_ is not None and (own is None or own.kind is Kind.START):
-        # A leader that was killed logs nothing, but its peers notice the broken connections.
+        # A leader that was killed logs nothing, but its peers notice the broken connections. Earlier ones were opened again.
         noticed = [entry for _, entry in after if (entry.kind, entry.other) == (Kind.UNREACHABLE, witness.leader)]
-        if noticed := [each for each in noticed if begin < each.time < end]:
-            end = noticed[0].time
-            timeline.add(name, mark_of(noticed[0], Weight.FAULT, f"{name}, the leader, becomes unreachable"))
+        if noticed := [each for each in noticed if max(begin, end - ELECTION_S) < each.time < end]:
+            cut_off = next(each for each in noticed if noticed[-1].time - each.time <= AT_ONCE_S)
+            end = cut_off.time
+            timeline.add(name, mark_of(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
     elif next_ is not None and own is not None and own.time - next_.entry.time > LATE_S:
         late = f"{lasting(own.time - next_.entry.time)} after {cluster.name(next_.leader)} was elected"
         timeline.add(name, Band(end, own.time, "former", f"believes to lead term {witness.term}", (own.log.path, own.line)))
         timeline.add(name, mark_of(own, Weight.LEADER, f"{name} steps down only {late}: it was paused or partitioned"))
     timeline.add(name, Band(begin, end, "leader", f"term {witness.term}", place))
+    return cut_off
 
 
 def _ends_term(entry: Entry, witness: Witness) -> bool:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 SENTENCES = 20
 IN_A_LANE = 1000
 """So many bands, and so many marks, are kept of one lane: the latest."""
+YEAR_9999 = 253_370_764_800
 
 Place = tuple[str, int]
 """A file and a line."""
@@ -55,8 +56,9 @@ class Timeline:
         self._lanes: dict[str, list[Mark | Band]] = defaultdict(list)
 
     def add(self, lane: str, item: Mark | Band) -> None:
-        """Add something to a lane."""
-        self._lanes[lane].append(item)
+        """Add something to a lane, unless its line has a date that no clock shows."""
+        if 0 <= item[0] < YEAR_9999:
+            self._lanes[lane].append(item)
 
     def as_json(self) -> dict[str, Any]:
         """The field `incident` of a result."""

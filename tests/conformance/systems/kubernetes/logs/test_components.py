@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report.time_axis import incident_lines, time_axis_of
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines
@@ -193,6 +194,42 @@ def test_an_audit_log_tells_whether_both_have_written(tmp_path):
     assert any("a gives up Lease kube-scheduler only 9.0 s" in each["what"] for each in result.details["incident"]["sentences"])
 
 
+def test_a_leader_is_unreachable_from_the_last_broken_connection_on(tmp_path):
+    breaks = [(second, "peer b became inactive (message send to peer failed)") for second in (32, 39)]
+    told = saved(tmp_path, cluster(a=[*breaks, *wins(41, "a", 4)])).details["incident"]["sentences"]
+    assert [(each["time"] - BEGIN.timestamp(), each["what"]) for each in told[-2:]] == [
+        (39, "cp-b, the leader, becomes unreachable"),
+        (41, "cp-a becomes leader of term 4 in place of cp-b, after at least 2.0 s without a leader"),
+    ]
+
+
+def test_every_violation_is_on_the_time_axis(tmp_path):
+    def event(second, type_, node):
+        pod = {"metadata": {"name": "web", "namespace": "shop", "uid": "u", "resourceVersion": str(second)}}
+        fields = {"kind": "EVENT", "stream": "a/pods", "t": iso(BEGIN + timedelta(seconds=second)), "type": type_}
+        return fields | {"object": pod | {"spec": {"nodeName": node}}}
+
+    (tmp_path / "watch").write_text(lines([event(7, "ADDED", "n1"), event(9, "MODIFIED", "n2")]))
+    result = saved(tmp_path, {"a": [(1, ACQUIRES), (40, FAILS)], "b": [(20, ACQUIRES)]}, klog)
+    marks = [(lane["name"], mark) for lane in time_axis_of(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"]
+    assert [(name, mark["line"]) for name, mark in marks] == [("a", 2), ("violations", 2)]
+    assert "23:59:39 bind_once: pod shop/web is on n1, and then on n2" in "\n".join(incident_lines(result))
+
+
+@pytest.mark.skipif(not GIVEN.exists(), reason="the recorded logs are not at ../shared/testdata/field")
+def test_a_write_counts_although_another_request_has_returned_its_version():
+    """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""
+    folder = GIVEN.parents[1] / "kubernetes" / "kcm_zombie"
+    told = check_file(str(folder), None, Limits()).details["incident"]["sentences"]
+    assert any(each["what"].endswith("(100 such writes)") for each in told)
+
+
+def test_a_date_before_the_year_1_is_not_drawn(tmp_path):
+    (tmp_path / "a.log").write_text(f"0001-01-01T00:00:00+01:00 {klog(BEGIN, ACQUIRES)}\n")
+    result = saved(tmp_path, {"b": [(20, ACQUIRES)]}, klog)
+    assert incident_lines(result)[-2].startswith("23:59:50 b acquires")
+
+
 def test_lines_without_times(tmp_path):
     result = saved(tmp_path, cluster(), lambda _, text: text)
     assert (result.verdict, "--timestamps" in result.message) == (Verdict.UNKNOWN, True)
@@ -212,5 +249,7 @@ def test_the_sentences_tell_what_was_done_to_the_processes(run):
     done = {tuple(line.split("\t")[1:3]) for line in (GIVEN / run / "done.tsv").read_text().splitlines()}
     lanes = {path.name.partition(".")[0] for path in (GIVEN / run).iterdir()}
     for signal, words in (("SIGSTOP", "it was paused"), ("SIGKILL", "restarts"), ("SIGTERM", "is shut down")):
-        named = {each["what"].split()[0] for each in told if words in each["what"] and each["kind"] != "wrong"}
+        named = {
+            each["what"].split()[0] for each in told if words in each["what"] and (each["kind"] != "wrong" or signal == "SIGSTOP")
+        }
         assert named == {name for what, name in done if what == signal and name in lanes}
