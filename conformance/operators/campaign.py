@@ -33,7 +33,7 @@ REPLAY_PATIENCE = 4
 FAULT_FREE_RUNS = VOTERS
 """For each order of the built-in controllers."""
 SAMPLES_MAX = 24
-TESTS_PER_PROCESSOR = 4
+TESTS_PER_PROCESSOR = 6
 """A test mostly waits: for the operator's timers, and to be sure that it has converged."""
 
 
@@ -101,6 +101,7 @@ class Campaign:
     def _learn(self) -> dict[Order, list[Record]]:
         """Run the operator alone to learn how it starts, then the whole plan in each order."""
         self._show("starting the operator")
+        self._tester.prepare()
         [probed] = self._outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
         self.probe = self._usable(probed).record
         self._show("running the plan without faults")

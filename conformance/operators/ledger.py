@@ -80,6 +80,11 @@ class Entry:
     failure: Failure | None = None
 
 
+def _seldom_has_news(case: Case) -> bool:
+    """Faults at writes in the second order run last, since a new group at the end would be replayed with idle processors."""
+    return case.order != ORDERS[0] and len(case.faults) == 1 and case.faults[0].point is not None
+
+
 class Ledger:
     """All tests of a campaign, in the order in which they were added."""
 
@@ -92,7 +97,7 @@ class Ledger:
     def add(self, cases: Iterable[Case]) -> list[Entry]:
         """Add tests, which then wait for their turn."""
         added = [self.entries.setdefault(case, Entry(case, len(self.entries))) for case in cases]
-        self._waiting += added
+        self._waiting += sorted(added, key=lambda each: _seldom_has_news(each.case))
         return added
 
     def take(self) -> Entry | None:

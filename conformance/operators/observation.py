@@ -61,14 +61,14 @@ class Observation(NamedTuple):
     rewrites: Sequence[Rewrite]
 
     @classmethod
-    def of(cls, record: Record, random_names: RandomNames, literal: str) -> Observation:
-        """Normalise a record."""
+    def of(cls, record: Record, random_names: RandomNames, literal: str, known: Mapping[int, State] | None = None) -> Observation:
+        """Normalise a record. `known` has the states that were normalised while it ran, by their steps."""
         observer, states, followed = Observer(random_names, literal), [], 0
         for step, state in enumerate((*record.states, None)):
             while followed < len(record.writes) and (record.writes[followed].step <= step or step == len(record.states)):
                 observer.follow(record.writes[followed])
                 followed += 1
-            states.append(None if state is None else observer.state(state))
+            states.append(None if state is None else (known or {}).get(step) or observer.state(state))
         normaliser = observer.normaliser
         counts, undone = _counts(record.writes, normaliser, observer.authored)
         newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
@@ -113,6 +113,8 @@ def _counts(
 def _rewrites(writes: Sequence[Write], normaliser: Normaliser) -> Iterator[Rewrite]:
     for write in writes:
         if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
+            if all(write.old.get(key) == each for key, each in write.new.items() if key not in ("status", "metadata")):
+                continue
             before, after = normaliser.fields(write.old), normaliser.fields(write.new)
             for path, old in before.items():
                 new = after.get(path)

@@ -42,13 +42,15 @@ class Oracles(NamedTuple):
     steps: Sequence[Step]
     reference: Reference
 
-    def check(self, record: Record, broken: Mapping[str, int]) -> tuple[list[Finding], list[str]]:
+    def check(
+        self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None = None
+    ) -> tuple[list[Finding], list[str]]:
         """The findings of a test, causes before their consequences, and notes about differences that cannot matter.
 
-        `broken` has the plan's invariants that were violated, each with the step.
+        `broken` has the plan's invariants that were violated, each with the step. `known` is as for `Observation.of`.
         """
         reference = self.reference
-        run = Observation.of(record, reference.random_names, reference.literal)
+        run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = happened(record)
         found = [*ending_of(record), *(invariant(name, step) for name, step in broken.items())]
         if newer := sorted(run.newer - reference.newer):

@@ -12,6 +12,7 @@ import re
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.sentences import named
@@ -85,7 +86,8 @@ class Normaliser:
     def __init__(self, random_names: RandomNames, literal: str = "") -> None:
         self._random_names, self._literal = random_names, literal
         self._aliases: dict[str, str] = {}
-        self._known: re.Pattern[str] | None = None
+        self._texts: dict[str, tuple[str, ...]] = {}
+        """The texts that were normalised, each cut at the identifiers in it."""
         self._names: dict[tuple[str, str], str] = {}
 
     def observe(self, value: Object) -> None:
@@ -131,12 +133,14 @@ class Normaliser:
             value = {**value, "data": decoded}
         if (value["apiVersion"], value["kind"]) == ("v1", "Node"):  # its status follows from the placement of pods
             value = {**value, "status": None}
-        generation = value["metadata"].get("generation")
+        generation, placement = value["metadata"].get("generation"), PLACEMENT if value["kind"] == "Pod" else ()
 
         def normalised(part: Any, path: Path) -> Any:
             key = path[-1] if path else ""
-            if part and (ASSIGNED.fullmatch(key) or (value["kind"] == "Pod" and path in PLACEMENT)):
+            if part and (_is_assigned(key) or path in placement):
                 return "<assigned>"
+            if isinstance(part, str):
+                return self._text(part, alive)
             if isinstance(part, dict):
                 kept = {name: each for name, each in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}
                 return {self._text(name): normalised(each, (*path, name)) for name, each in kept.items()}
@@ -146,7 +150,7 @@ class Normaliser:
                 return CURRENT if part == generation else EARLIER
             if type(part) in (int, float):
                 return TIME if part > 1e9 and self._text(str(part)) == TIME else part
-            return self._text(part, alive) if isinstance(part, str) else part
+            return part
 
         found = dict(_leaves(normalised(value, ()), ()))
         found.pop(("metadata", "name"), None)
@@ -160,17 +164,20 @@ class Normaliser:
 
     def _alias(self, text: str, alias: str) -> None:
         if text not in self._aliases:
-            self._known = None
+            self._texts = {each: pieces for each, pieces in self._texts.items() if text not in each}
         self._aliases[text] = alias
 
     def _text(self, text: str, alive: set[str] | None = None) -> str:
         if len(text) < 5:
             return text
-        if self._known is None:
-            known = "|".join(map(re.escape, sorted(self._aliases, key=len, reverse=True))) or "(?!)"
-            self._known = re.compile(rf"(?<![A-Za-z0-9])(?:{known})(?![A-Za-z0-9])")
-        text = self._known.sub(lambda it: self._aliases[it[0]] + ("" if alive is None or it[0] in alive else " (deleted)"), text)
-        return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text))
+        if (pieces := self._texts.get(text)) is None:
+            pieces = self._texts[text] = _cut(text, [each for each in self._aliases if each in text])
+        if len(pieces) > 1:
+            text = "".join(
+                self._aliases[each] + ("" if alive is None or each in alive else " (deleted)") if number % 2 else each
+                for number, each in enumerate(pieces)
+            )
+        return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text)) if _may_be_made_up(text) else text
 
     def _time(self, found: re.Match[str]) -> str:
         is_number = found["epoch"] and abs(int(found["epoch"]) - time.time()) > DAY_S
@@ -200,6 +207,26 @@ def shown(path: Path) -> str:
     return "".join(key if key.startswith("[") else f".{key}" for key in path).removeprefix(".")
 
 
+def _cut(text: str, identifiers: Sequence[str]) -> tuple[str, ...]:
+    """The pieces of a text, of which every second is an identifier."""
+    if not identifiers:
+        return (text,)
+    if text in identifiers:
+        return "", text, ""
+    known = "|".join(map(re.escape, sorted(identifiers, key=len, reverse=True)))
+    return (*re.split(rf"(?<![A-Za-z0-9])({known})(?![A-Za-z0-9])", text),)
+
+
+@lru_cache(maxsize=4096)
+def _is_assigned(key: str) -> bool:
+    return bool(ASSIGNED.fullmatch(key))
+
+
+@lru_cache(maxsize=4096)
+def _may_be_made_up(text: str) -> bool:
+    return bool(_TIMES.search(text) or _TOKEN_VOLUME.search(text))
+
+
 def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
     if uid := value["metadata"].get("uid"):
         yield uid, "uid"
@@ -216,7 +243,9 @@ def _leaves(value: Any, path: Path) -> Iterator[tuple[Path, Value]]:
         if not value and path and path[-1] not in MAPS:
             yield path, "{}"
     elif isinstance(value, list):
-        items = value if path[-1] in ORDERED else sorted(value, key=lambda each: json.dumps(each, sort_keys=True))
+        items = (
+            value if path[-1] in ORDERED or len(value) < 2 else sorted(value, key=lambda each: json.dumps(each, sort_keys=True))
+        )
         if all(isinstance(each, dict) for each in items):
             for key, each in zip(_keys(items), items, strict=True):
                 yield from _leaves(each, (*path, f"[{key}]"))

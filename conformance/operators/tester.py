@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -11,6 +12,7 @@ from multiprocessing.process import BaseProcess
 from threading import Thread
 from typing import TYPE_CHECKING, NamedTuple
 
+from kubeproof.conformance.operators import states
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, State, Write
 from kubeproof.conformance.operators.observation import Observer
@@ -20,7 +22,11 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.operators.harness.preparation import Prepared
     from kubeproof.conformance.operators.harness.runner import Harness
+
+GARBAGE_THRESHOLDS = 500_000, 2, 2
+"""Most of a test's objects live until its end, so a worker looks for garbage only after several tests."""
 
 
 class Task(NamedTuple):
@@ -58,17 +64,28 @@ class Tester:
         self.operator, self.invariants, self.accepted = operator, invariants, accepted
         self._has_pairs = has_pairs
         self._harness: Harness | None = None
+        self._prepared: Prepared | None = None
+
+    def prepare(self) -> None:
+        """Load the harness and apply the setup, so that workers that are forked later need not. Raises InvalidInput."""
+        from kubeproof.conformance.operators.harness.runner import prepare
+
+        self._prepared = prepare(self.operator)
+
+    def __getstate__(self) -> dict[str, object]:
+        """Another machine makes a private key of its own."""
+        return vars(self) | {"_prepared": None}
 
     def __call__(self, task: Task) -> Outcome:
         from kubeproof.conformance.operators.harness.runner import Harness
 
         if self._harness is None:
-            _end_with_parent()
+            _become_worker()
             # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
             # private, and must outlast the task.
             of_task, tempfile.tempdir = tempfile.tempdir, None
             try:
-                self._harness = Harness(self.operator)
+                self._harness = Harness(self.operator, self._prepared)
             finally:
                 tempfile.tempdir = of_task
         harness = self._harness
@@ -82,7 +99,7 @@ class Tester:
             return outcome
         if self._has_pairs and len(task.test.faults) == 1:
             outcome = outcome._replace(followers=_followers(self.operator, record))
-        findings, notes = judge.oracles.check(record, judge.broken)
+        findings, notes = judge.oracles.check(record, judge.broken, judge.normalised(record))
         if findings:
             return outcome
         return outcome._replace(record=record._replace(states=(), writes=(), timeline=()), is_clean=True, notes=notes)
@@ -97,6 +114,7 @@ class _Judge:
         self._tester, self._task, self._setup = tester, task, setup
         self._observer = Observer(task.reference.random_names, task.reference.literal)
         self._is_first = True
+        self._judged: dict[int, tuple[State, states.State]] = {}
 
     def violated(self, objects: Mapping[Key, Object], write: Write) -> Sequence[str]:
         self._observer.follow(write)
@@ -113,12 +131,17 @@ class _Judge:
             return False
         if not task.reference.expected:
             return None
-        wrong, _ = self.oracles.of_state(task.test.faults, step, self._observer.state(state), self._observer.authored)
+        self._judged[step] = state, (normalised := self._observer.state(state))
+        wrong, _ = self.oracles.of_state(task.test.faults, step, normalised, self._observer.authored)
         if wrong:
             return None if wrong.id in self._tester.accepted or task.last is not None else False
         if unmet := self.unmet(step, state):
             return False if any(map(self._ends_test, unmet)) else None
         return None if step in task.waits else True
+
+    def normalised(self, record: Record) -> dict[int, states.State]:
+        """The states of the test that were judged, by their steps."""
+        return {step: found for step, (state, found) in self._judged.items() if record.states[step : step + 1] == (state,)}
 
     def unmet(self, step: int, state: State) -> list[str]:
         """The invariants that must hold once a step has converged, and do not."""
@@ -131,8 +154,8 @@ class _Judge:
         return bool(self._task.reference.expected) and invariant(name, 0).id not in self._tester.accepted
 
 
-def _end_with_parent() -> None:
-    """End this worker as soon as the campaign is killed, not after its test. The harness's guard then ends the operator."""
+def _become_worker() -> None:
+    """Set up a forked process. It ends as soon as the campaign is killed, and the harness's guard then ends the operator."""
 
     def wait(parent: BaseProcess) -> None:
         parent.join()
@@ -140,6 +163,8 @@ def _end_with_parent() -> None:
 
     if parent := parent_process():
         Thread(target=wait, args=(parent,), daemon=True).start()
+        gc.freeze()  # a collection would copy all inherited memory
+        gc.set_threshold(*GARBAGE_THRESHOLDS)
 
 
 def _resource(kind: Kind) -> str:

@@ -25,6 +25,7 @@ SKEW = timedelta(hours=1)
 NAME = "kubeproof"
 MARK = "# Written by kubeproof serve\n"
 """The first line of a kubeconfig that may be replaced."""
+_DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 
 class Certificate(NamedTuple):
@@ -101,4 +102,4 @@ def write_kubeconfig(path: Path, urls: Mapping[str, str], authority: bytes, toke
         raise InvalidInput("--kubeconfig", None, f"{path} exists, and was not written by kubeproof serve")
     make_private(path, "--kubeconfig")
     with replacing(str(path), "--kubeconfig") as file:
-        file.write((MARK + yaml.safe_dump(content, sort_keys=False)).encode())
+        file.write((MARK + yaml.dump(content, Dumper=_DUMPER, sort_keys=False)).encode())

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Collection, Hashable
+from collections.abc import Collection, Hashable, Iterable
 from contextlib import suppress
 from functools import cache
 from typing import Protocol
@@ -72,9 +72,14 @@ def probe() -> Probe:
     return ThreadProbe() if is_linux else SamplingProbe()
 
 
-def newest_pid() -> bytes:
-    """A value that changes when a process is created; nothing where the system does not tell."""
-    return _read("/proc/sys/kernel/ns_last_pid")
+def newest_pid() -> int:
+    """The id of the process or thread that was created last; 0 where the system does not tell."""
+    return int(_read("/proc/sys/kernel/ns_last_pid") or 0) if isinstance(probe(), ThreadProbe) else 0
+
+
+def processes_among(pids: Iterable[int]) -> set[int]:
+    """The ids that belong to a process, not to a thread or to nothing. Only for systems that have a `newest_pid`."""
+    return {pid for pid in pids if _processor_ns(pid) is not None}
 
 
 def _processor_ns(pid: int) -> int | None:

@@ -10,7 +10,7 @@ from kubeproof.conformance.operators.harness.activity import probe
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.replica import Replica
 
-PAUSE_MIN_S, PAUSE_MAX_S = 0.001, 0.02
+PAUSE_MIN_S, PAUSE_MAX_S = 0.002, 0.02
 CONCURRENT_S = 0.5
 """The processor time after which a request is served although other threads still work, such as a compiler's."""
 BUSY_S = 30
@@ -42,7 +42,7 @@ async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
                 return
             if used - used_at_first > BUSY_S or waited_s > STUCK_S:
                 raise NeverIdle
-        await asyncio.sleep(min(PAUSE_MIN_S + waited_s / 4, PAUSE_MAX_S))
+        await asyncio.sleep(min(PAUSE_MIN_S + waited_s / 3, PAUSE_MAX_S))
 
 
 def _pids(replicas: Sequence[Replica]) -> list[int]:

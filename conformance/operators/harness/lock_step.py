@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import suppress
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Stream
@@ -22,6 +21,8 @@ from kubeproof.conformance.operators.harness.store import LEASES, UNRECORDED
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.impl.apiserver.messages import Response
 
+SLICE_S = 0.05
+"""Sleep is counted in pieces, after each of which the operator must be found idle."""
 TURN_MAX = 100
 """The requests of the operator after which the components get a turn."""
 BURST_MAX, WRITES_MAX = 2000, 1000
@@ -71,8 +72,8 @@ class LockStep:
                 outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
             else:
                 self._respond(replica, call, outcome)
-        elif self._arrival and not self._arrival.done():
-            self._arrival.set_result(None)
+        else:
+            self._wake()
 
     def disturb(self) -> None:
         """Note that a replica was started, resumed or sent something."""
@@ -110,13 +111,24 @@ class LockStep:
         return True
 
     async def sleep(self, seconds: float) -> None:
-        """Wait for a request, but not longer than this. The replicas must be idle."""
-        self._arrival, begun = self._loop.create_future(), self._loop.time()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._arrival
-        self._is_idle = False
-        self.silence.slept(min(seconds, self._loop.time() - begun))
+        """Wait for a request, but not longer than the replicas sleep for this time. They must be idle."""
+        while True:
+            piece_s, begun = min(seconds, SLICE_S), self._loop.time()
+            self._arrival = self._loop.create_future()
+            timer = self._loop.call_later(piece_s, self._wake)
+            await self._arrival
+            timer.cancel()
+            self._is_idle = False
+            self.silence.slept(min(piece_s, self._loop.time() - begun))
+            if (seconds := seconds - piece_s) <= 0:
+                return
+            await self.idle()
+            if any(each.endpoint.calls for each in self._running()):
+                return
+
+    def _wake(self) -> None:
+        if self._arrival and not self._arrival.done():
+            self._arrival.set_result(None)
 
     async def idle(self) -> None:
         """Wait until the replicas are idle."""

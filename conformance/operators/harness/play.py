@@ -10,7 +10,7 @@ from kubeproof.conformance.operators.harness.endpoint import Call
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.faults import describe, stale_position
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
-from kubeproof.conformance.operators.harness.lock_step import LockStep
+from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
@@ -22,8 +22,8 @@ from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
 
-SLICE_S = 0.05
-"""Sleep is counted in pieces, after each of which the operator must be found idle."""
+LOOK_S = 0.5
+"""While a test waits for its patience, it looks so often whether the operator has exited."""
 START_PATIENCE_S = 1.0
 """The patience before the first step, for an operator that watches something."""
 RELIST_S = 5.0
@@ -182,7 +182,7 @@ class Play:
                 await lock_step.sleep(SLICE_S)
                 silence.in_step_s = 0
             elif silence.missing_s > 0 and not (lock_step.is_too_stale or self._is_down):
-                await self._sleep(min(SLICE_S, silence.missing_s))
+                await self._sleep(silence.missing_s)
             elif not lock_step.is_too_stale and self._cluster.jump():
                 turns = self._cluster.components.sync()
             elif self._lagging:
@@ -205,7 +205,7 @@ class Play:
             if self._lock_step.silence.unchanged_s >= patience_s:
                 self._states.append(self._cluster.state())
                 raise self._log.ended("unexpected-state", f"the state after step {step} is not the expected one")
-            await self._sleep(2 * SLICE_S)
+            await self._sleep(min(LOOK_S, patience_s - self._lock_step.silence.unchanged_s))
 
     async def _sleep(self, seconds: float) -> None:
         silence, limit_s = self._lock_step.silence, RESTLESS_S + 3 * self._test.patience_s

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import json
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.credentials import Certificate, certificate
 from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
 
@@ -20,13 +24,21 @@ class Prepared(NamedTuple):
     """The cluster after the setup. `token` is that of the operator's service account, or "" without one."""
 
     snapshot: Snapshot
+    identity: Certificate
     token: str
     warnings: tuple[str, ...]
 
 
-def prepare(operator: Operator, root_ca: str) -> Prepared:
+def prepare(operator: Operator) -> Prepared:
     """Apply the setup to a new cluster. Raises InvalidInput."""
-    cluster, warnings = Cluster(operator, Snapshot(), root_ca), list[str]()
+    # In a thread with a running event loop, such as a notebook's, the cluster would call webhooks that nobody serves yet.
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(_prepared, operator).result()
+
+
+def _prepared(operator: Operator) -> Prepared:
+    identity = certificate(LOOPBACK, datetime.now(UTC))
+    cluster, warnings = Cluster(operator, Snapshot(), identity.certificate.decode()), list[str]()
     cluster.converge()
     for manifest in operator.setup:
         apply(_without_authorities(manifest), cluster.read, warnings.append)
@@ -34,7 +46,7 @@ def prepare(operator: Operator, root_ca: str) -> Prepared:
             pass
     cluster.converge()
     token = _token(cluster, operator.service_account) if operator.service_account else ""
-    return Prepared(cluster.snapshot(), token, tuple(warnings))
+    return Prepared(cluster.snapshot(), identity, token, tuple(warnings))
 
 
 def _without_authorities(manifest: Manifest) -> Manifest:

@@ -18,12 +18,14 @@ from pathlib import Path
 import psutil
 
 from kubeproof.conformance.operators.harness import guard
-from kubeproof.conformance.operators.harness.activity import newest_pid
+from kubeproof.conformance.operators.harness.activity import newest_pid, processes_among
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
 """Characters of a line of output that are kept."""
 SHOWN_MAX = 400
+PROBED_MAX = 200
+"""Up to so many new ids are probed one by one, which is faster than listing all processes."""
 DEATH_S = 10
 """How long a killed process may take to close its ports."""
 
@@ -67,7 +69,7 @@ class ProcessTree:
         on_line: Callable[[str], None],
     ) -> None:
         self._guard, self._marker, self._on_line = guarded, environment[guard.MARKER], on_line
-        self._others, self._newest_pids = set(psutil.pids()), deque[bytes](maxlen=3)
+        self._others, self._newest_pids = set(psutil.pids()), deque[int](maxlen=4)
         self._partial, self._last = b"", deque[str](maxlen=200)
         try:
             self._process = subprocess.Popen(
@@ -95,11 +97,17 @@ class ProcessTree:
 
     def find_children(self) -> bool:
         """Update `pids`. Returns whether there are new ones. Only processes that were not there at the last look are read."""
-        # A process gets its id a moment before it is listed, so two full looks must follow the creation of the newest.
-        self._newest_pids.append(newest := newest_pid())
-        if self._output.closed or (newest and self._newest_pids.count(newest) == 3):
+        if self._output.closed:
             return False
-        present = set(psutil.pids())
+        # A process gets its id a moment before it is listed, so each id is looked for three times.
+        self._newest_pids.append(newest := newest_pid())
+        recent = range(self._newest_pids[0] + 1, newest + 1)
+        if newest and len(self._newest_pids) == 4 and 0 <= newest - self._newest_pids[0] <= PROBED_MAX:
+            if not recent:
+                return False
+            present = processes_among([*recent, *self.pids]) | self._others
+        else:
+            present = set(psutil.pids())
         for pid in self.pids - present:
             self._guard.tell(-pid)
         self.pids &= present

@@ -6,31 +6,28 @@ import asyncio
 import ssl
 import time
 from collections.abc import Mapping
-from datetime import UTC, datetime
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.deployment import Site
-from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.play import Play
-from kubeproof.conformance.operators.harness.preparation import prepare
+from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.operators.harness.record import Judge, Key, Record
-from kubeproof.conformance.serve.credentials import certificate, write_certificate
+from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object
 
 
 class Harness:
-    """Runs the tests of an operator, one at a time. Raises InvalidInput if the setup is rejected."""
+    """Runs the tests of an operator, one at a time. Raises InvalidInput if it has to apply the setup, and that is rejected."""
 
-    def __init__(self, operator: Operator) -> None:
-        self._operator, self._identity = operator, certificate(LOOPBACK, datetime.now(UTC))
-        self._root_ca = self._identity.certificate.decode()
-        self._prepared = prepare(operator, self._root_ca)
+    def __init__(self, operator: Operator, prepared: Prepared | None = None) -> None:
+        self._operator, self._prepared = operator, prepared or prepare(operator)
+        self._identity = self._prepared.identity
         self._guard = Guard()
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._tls.load_cert_chain(*write_certificate(self._identity, self._guard.folder))
@@ -44,7 +41,7 @@ class Harness:
     def run(self, test: OperatorTest, judge: Judge | None = None) -> Record:
         """Run a test. No process of it is left afterwards. Raises InvalidInput if the command cannot be executed."""
         begun, prepared = time.process_time(), self._prepared
-        cluster = Cluster(self._operator, prepared.snapshot, self._root_ca, test.order, test.seed)
+        cluster = Cluster(self._operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
         cluster.converge()
         loop = EventLoop()
         with (

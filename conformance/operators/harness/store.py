@@ -9,8 +9,8 @@ from contextvars import ContextVar
 from typing import NamedTuple, cast
 
 from kubeproof.conformance.operators.harness.record import Key, Write
-from kubeproof.conformance.serve.http import encoded
 from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.storage.changes import Change as StoredChange
 from kubeproof.impl.apiserver.storage.changes import changes
 from kubeproof.impl.apiserver.storage.objects import PREFIX
 from kubeproof.impl.apiserver.strategy import Object
@@ -31,7 +31,7 @@ LEADER = "control-plane.alpha.kubernetes.io/leader"
 LEASES = "leases.coordination.k8s.io"
 UNRECORDED = ("events", "events.events.k8s.io", "ipaddresses.networking.k8s.io")
 BOOKKEEPING = ("resourceVersion", "managedFields", "generation")
-TIME = re.compile(rb"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?")
+TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?")
 
 
 class Change(NamedTuple):
@@ -56,8 +56,7 @@ class Change(NamedTuple):
         """Whether nothing but timestamps differs. Such a write happens or not as a second has passed or not."""
         if not (self.old and self.new) or self.old.get("spec") != self.new.get("spec"):  # a time in a template restarts pods
             return False
-        old, new = (TIME.sub(b"", encoded(content(each), is_sorted=True)) for each in (self.old, self.new))
-        return old == new
+        return _differ_only_in_times(content(self.old), content(self.new))
 
 
 class Origin(NamedTuple):
@@ -91,6 +90,7 @@ class ObservedStore(Server):
         super().__init__(None, Backend(committed=content))
         self.lessor.promote(0, self.options.election_timeout_ms)
         self.observe: Callable[[Change, int], None] = lambda _change, _revision: None
+        self._last: dict[str, StoredChange] = {}
 
     def do(self, request: Request, now_ms: int) -> Applied:
         """Respond to the API server."""
@@ -99,6 +99,8 @@ class ObservedStore(Server):
             return Applied(_LeaderChanged())
         applied = super().do(request, now_ms)
         for each in changes(applied.events):
+            each.follow(self._last.get(each.key))
+            self._last[each.key] = each
             if change := _change(each.key, each.previous, each.value):
                 self.observe(change, each.version)
         return applied
@@ -118,6 +120,17 @@ class ObservedStore(Server):
 def content(value: Object) -> Object:
     """An object without the metadata that changes with every write."""
     return value | {"metadata": {name: each for name, each in value["metadata"].items() if name not in BOOKKEEPING}}
+
+
+def _differ_only_in_times(old: object, new: object) -> bool:
+    if old == new:
+        return True
+    if isinstance(old, dict) and isinstance(new, dict):
+        keys = [sorted(each) for each in (old, new)]
+        return _differ_only_in_times(*keys) and all(_differ_only_in_times(old[a], new[b]) for a, b in zip(*keys, strict=True))
+    if isinstance(old, list) and isinstance(new, list):
+        return len(old) == len(new) and all(map(_differ_only_in_times, old, new))
+    return isinstance(old, str) and isinstance(new, str) and TIME.sub("", old) == TIME.sub("", new)
 
 
 def _change(path: str, old: Object | None, new: Object | None) -> Change | None:

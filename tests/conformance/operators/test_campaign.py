@@ -90,7 +90,8 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., C
     def install(script: Script, more_of_plan: str = "") -> Counter[str]:
         Path("plan.yaml").write_text(PLAN + more_of_plan)
         harness = Scripted(script)
-        monkeypatch.setattr(runner, "Harness", lambda _: harness)
+        monkeypatch.setattr(runner, "Harness", lambda *_: harness)
+        monkeypatch.setattr(runner, "prepare", lambda _: None)
         return harness.runs
 
     return install
