@@ -16,9 +16,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any, cast
 
-from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR, Campaign
+from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR, Campaign, is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
-from kubeproof.conformance.operators.ledger import NO_FAULT
+from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import read_plan
@@ -53,7 +53,7 @@ def campaigns_agree(file: str, command: Sequence[str], options: Options, count: 
         before = processor_s()
         result = check_operator(file, command, options, Limits())
         spent, details = processor_s() - before, cast("dict[str, Any]", result.details)
-        groups = sorted(group["id"] for group in details["groups"])
+        groups = ["+".join(each["id"] for each in (group, *group["related"])) for group in details["groups"]]
         results[result.verdict, *groups] += 1
         print(
             f"{result.verdict}: {details['tests']} tests in {details['runs']} runs, {result.seconds:.0f} s; processor time:"
@@ -67,27 +67,36 @@ def campaigns_agree(file: str, command: Sequence[str], options: Options, count: 
 
 
 def alarms(file: str, command: Sequence[str], options: Options, count: int) -> int:
-    """Learn the expected states as a campaign does. Then compare further runs without a fault, and count those that differ."""
+    """Learn the expected states as a campaign does. Then compare further runs without a fault, and count those that differ.
+
+    As in a campaign, a run in which a busy machine has cost the operator its Lease is repeated.
+    """
     plan, limits = read_plan(file), Limits()
     campaign = Campaign(plan, command, options._replace(only=None, replay=NO_FAULT), limits)
     campaign.run()
     assert campaign.probe
     first = 1 + max(each.test.seed for each in campaign.samples)
-    tests = (
+    tests = [
         OperatorTest((), ORDERS[seed % len(ORDERS)], seed, campaign.patience_s, campaign.probe.startup)
         for seed in range(first, first + count)
-    )
+    ]
     tester = Tester(campaign.operator, plan.invariants, plan.accepted, has_pairs=False)
     jobs = 1 if campaign.probe.fixed_ports else options.jobs or TESTS_PER_PROCESSOR * available_processors()
-    oracles, found = Oracles(plan.steps, campaign.reference), 0
-    outcomes = Processes(jobs).over(tester, (Task(test, campaign.reference) for test in tests), limits.check)
-    for done, outcome in enumerate(outcomes, 1):
-        findings, _ = oracles.check(outcome.record, outcome.broken)
-        if findings or outcome.record.ending.reason != "completed":
-            found += 1
-            print(f"alarm: {findings[0].effect if findings else outcome.record.ending.message}", flush=True)
-        if done % 100 == 0 or done == count:
-            print(f"{found} alarms in {done} comparisons of runs without a fault", flush=True)
+    tester.prepare()
+    oracles, found, done, repeated = Oracles(plan.steps, campaign.reference), 0, 0, 0
+    for tries in range(1, TRIES + 1):
+        tasks, tests = [Task(test, campaign.reference) for test in tests], []
+        for outcome in Processes(jobs).over(tester, tasks, limits.check):
+            if is_starved(outcome.record) and tries < TRIES:
+                tests.append(outcome.record.test)
+                repeated += 1
+                continue
+            findings, _ = oracles.check(outcome.record, outcome.broken)
+            if findings or outcome.record.ending.reason != "completed":
+                found += 1
+                print(f"alarm: {findings[0].effect if findings else outcome.record.ending.message}", flush=True)
+            if (done := done + 1) % 100 == 0 or done == count:
+                print(f"{found} alarms in {done} comparisons of runs without a fault; {repeated} were repeated", flush=True)
     return found
 
 

@@ -137,6 +137,7 @@ class Group(msgspec.Struct, frozen=True):
     """Failed tests with the same effect. The verdict is `unknown` if the failure has not recurred.
 
     `faults` has the names of the tests. `fault`, `writes`, `diff`, `log` and `replay` are about the first, the simplest one.
+    `related` has other effects that probably have the same cause.
     """
 
     id: str
@@ -149,6 +150,7 @@ class Group(msgspec.Struct, frozen=True):
     diff: list[str]
     log: list[str]
     replay: str
+    related: list[Group] = []
 
 
 class Tested(Outcome, frozen=True, kw_only=True):

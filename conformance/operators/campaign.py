@@ -13,7 +13,7 @@ from zlib import crc32
 
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator, OperatorTest, Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
-from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Ledger, Pass, Status
+from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import Finding, Oracles, happened, request_of
@@ -37,7 +37,7 @@ TESTS_PER_PROCESSOR = 6
 """A test mostly waits: for the operator's timers, and to be sure that it has converged."""
 
 
-def _is_starved(record: Record) -> bool:
+def is_starved(record: Record) -> bool:
     """Whether the leader has exited because it could not renew its Lease, in the words of client-go and controller-runtime.
 
     No fault delays a renewal, so the machine was too busy for the harness to respond, and the run says nothing of the operator.
@@ -85,7 +85,7 @@ class Campaign:
 
         by_order = self._learn()
         self._settle()
-        found = [each.failure.findings[0] for each in self.ledger.having(Status.CONFIRMED) if each.failure]
+        found = [it for each in self.ledger.having(Status.CONFIRMED) if each.failure for it in each.failure.findings]
         if any(each.property != NO_DENIED_REQUEST for each in found):
             self.stopped_by = "the plan fails without a fault"
         elif not any(write.point for record in self.samples for write in record.writes):
@@ -102,11 +102,11 @@ class Campaign:
         """Run the operator alone to learn how it starts, then the whole plan in each order."""
         self._show("starting the operator")
         self._tester.prepare()
-        [probed] = self._outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
-        self.probe = self._usable(probed).record
+        [probed] = self._usable_outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
+        self.probe = probed.record
         self._show("running the plan without faults")
-        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in ORDERS]
-        outcomes = sorted(map(self._usable, self._outcomes(tasks)), key=lambda each: ORDERS.index(each.record.test.order))
+        tasks = [self._task(Case((), order)) for order in self._orders_to_learn()]
+        outcomes = sorted(self._usable_outcomes(tasks), key=lambda each: ORDERS.index(each.record.test.order))
         self.samples = [each.record for each in outcomes]
         # A timer that has barely fired in time here may be too late in a test.
         self.patience_s = max(self.patience_s, *(round(1.5 * each.longest_silence_s) for each in self.samples))
@@ -118,12 +118,31 @@ class Campaign:
                 self._decide(entry, outcome, is_replay=False)
         return {order: [each for each in self.samples if each.test.order == order] for order in ORDERS}
 
+    def _orders_to_learn(self) -> Sequence[Order]:
+        """The order of each fault-free run. For a replay, two in its order name the writes, and one in the other adds masks."""
+        replay = self.options.replay
+        if not replay or replay.startswith(NO_FAULT):
+            return ORDERS * FAULT_FREE_RUNS
+        return *ORDERS, next((each for each in ORDERS if replay.endswith(f" ({each})")), ORDERS[0])
+
+    def _usable_outcomes(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
+        """The outcomes of runs without a fault. Those that a busy machine has ended are repeated. Raises InvalidInput."""
+        for tries in range(1, TRIES + 1):
+            starved = set()
+            for outcome in self._outcomes(tasks, jobs):
+                if is_starved(outcome.record) and tries < TRIES:
+                    starved.add(outcome.record.test)
+                else:
+                    yield self._usable(outcome)
+            if not (tasks := [each for each in tasks if each.test in starved]):
+                return
+
     def _usable(self, outcome: Outcome) -> Outcome:
         reason, step, message, _ = outcome.record.ending
         if reason in ("completed", "unexpected-state"):
             return outcome
         if outcome.record.denied:
-            message = f"RBAC denies it to {listed(sorted({*map(request_of, outcome.record.denied)}))}; {message}"
+            message = f"RBAC denies the operator to {listed(sorted({*map(request_of, outcome.record.denied)}))}; {message}"
         line = self.plan.lines[step - 1] if step else None
         raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
 
@@ -232,7 +251,7 @@ class Campaign:
 
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
         record = outcome.record
-        is_reached = happened(record) == entry.case.faults and not _is_starved(record)
+        is_reached = happened(record) == entry.case.faults and not is_starved(record)
         if not happened(record) and entry.case.faults:
             self._without_fault(outcome)
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
@@ -285,7 +304,7 @@ class Campaign:
         """The findings that are not accepted, and what remains of the test if there are none."""
         findings: list[Finding] = []
         notes = outcome.notes
-        if not outcome.is_clean and not _is_starved(outcome.record):
+        if not outcome.is_clean and not is_starved(outcome.record):
             oracles = Oracles(self.plan.steps, self.reference)
             findings, notes = oracles.check(outcome.record, outcome.broken)
             findings += [other for each in findings if each.id in self.plan.accepted for other in oracles.behind(each)]

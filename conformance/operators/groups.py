@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import request_of, value_of
 from kubeproof.conformance.operators.states import shown
 from kubeproof.conformance.run.verdict import Verdict, shortened
-from kubeproof.conformance.systems.kubernetes.sentences import of_change, sentence
+from kubeproof.conformance.systems.kubernetes.sentences import listed, of_change, sentence
 
 EVENTS_MAX = 400
 """A hot loop has thousands."""
@@ -31,11 +31,36 @@ class Event(NamedTuple):
     text: str
 
 
+def by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
+    """Put together the effects that probably have one cause, each time with that of the simplest fault first."""
+    found: list[list[Sequence[Entry]]] = []
+    for members in groups:
+        alike = [each for each in found if any(_are_related(simplest(members), simplest(other)) for other in each)]
+        found = [each for each in found if each not in alike[1:]]
+        if alike:
+            alike[0] += [*(other for each in alike[1:] for other in each), members]
+        else:
+            found.append([members])
+    return found
+
+
+def _are_related(one: Entry, other: Entry) -> bool:
+    """Whether one effect is a part of the other, or both follow the same kind of fault at the same sort of write."""
+    if not (one.failure and other.failure and one.status is other.status is Status.CONFIRMED):
+        return False
+    first, second = one.failure.findings[0], other.failure.findings[0]
+    if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
+        return True
+    sorts = [[each.point and (each.kind, each.point.verb, each.point.resource) for each in it.case.faults] for it in (one, other)]
+    return bool(sorts[0]) and all(sorts[0]) and sorts[0] == sorts[1]
+
+
 def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
-    """A group as results have it."""
+    """The tests with one effect, as results have them."""
     first = simplest(members)
     assert first.failure
     record, _, (finding, *others) = first.failure
+    differences = next((each.differences for each in (finding, *others) if each.differences), ())
     events = [each for each in timeline(record) if finding.step is None or each.step <= finding.step or not finding.differences]
     start = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
     log = [each.text for each in events[start:] if each.kind == "log"] or [each.text for each in events if each.kind == "log"]
@@ -49,7 +74,7 @@ def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
         "faults": [str(each.case) for each in (first, *(each for each in members if each is not first))],
         "kinds": [*dict.fromkeys(each.case.kinds for each in members)],
         "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "cluster")])],
-        "diff": [*diff(finding.differences)][:DIFF_LINES_MAX],
+        "diff": [*diff(differences)][:DIFF_LINES_MAX],
         "also": [each.effect for each in others],
         "denied": sorted({*map(request_of, record.denied)}),
         "log": log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
@@ -96,6 +121,10 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
 
 def _event(write: Write, has_replicas: bool) -> Event:
     change = of_change(write.old, write.new)
+    if write.old and not write.new and write.verb in ("update", "patch"):
+        finalizers = write.old["metadata"].get("finalizers") or ()
+        what = f"the finalizer{'s' * (len(finalizers) > 1)} {listed(finalizers)} from {change.object}, which is then gone"
+        change = change._replace(object=what) if finalizers else change
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:
         return Event(write.step, "cluster", sentence(write.actor, [change]))

@@ -10,10 +10,10 @@ from kubeproof.conformance.operators.harness import record as raw
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record, Write
 from kubeproof.conformance.operators.masks import Place
 from kubeproof.conformance.operators.states import OF_SETUP, Normaliser, RandomNames, State, is_derived
-from kubeproof.conformance.systems.kubernetes.sentences import named
 from kubeproof.impl.apiserver.strategy import Object
 
 CREATED, DELETED = "created", "deleted"
+AUTHORS = OPERATOR, USER
 
 
 class Rewrite(NamedTuple):
@@ -37,7 +37,7 @@ class Observer:
         """Take note of a write."""
         self._initial.setdefault(write.key, write.old)
         self.normaliser.observe(subject_of(write))
-        if write.actor in (OPERATOR, USER):
+        if write.actor in AUTHORS:
             name = self.normaliser.name(subject_of(write))
             self.authored |= {name, name + OF_SETUP}
 
@@ -49,13 +49,14 @@ class Observer:
 class Observation(NamedTuple):
     """A run in normalised form.
 
-    `counts` says how often each name was CREATED and DELETED. `undone` has what a former leader has created and has not lasted,
-    `newer` the objects that were deleted in place of a predecessor.
+    `counts` says how often each name was CREATED and DELETED, `by_components` which ones built-in controllers have created.
+    `undone` has what a former leader has created and has not lasted, `newer` what was deleted in place of a predecessor.
     """
 
     states: Sequence[State | None]
     authored: frozenset[str]
     counts: Mapping[tuple[str, str], int]
+    by_components: frozenset[str]
     undone: frozenset[str]
     newer: frozenset[str]
     rewrites: Sequence[Rewrite]
@@ -70,9 +71,21 @@ class Observation(NamedTuple):
                 followed += 1
             states.append(None if state is None else (known or {}).get(step) or observer.state(state))
         normaliser = observer.normaliser
-        counts, undone = _counts(record.writes, normaliser, observer.authored)
+        counts, undone = _counts(record.writes, normaliser)
+        made = (normaliser.name(each.new) for each in record.writes if each.new and not each.old and each.actor not in AUTHORS)
         newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
-        return cls(states[:-1], frozenset(observer.authored), counts, undone, newer, [*_rewrites(record.writes, normaliser)])
+        rewrites = [*_rewrites(record.writes, normaliser)]
+        return cls(states[:-1], frozenset(observer.authored), counts, frozenset(made), undone, newer, rewrites)
+
+    def counted(self, authored: frozenset[str]) -> Counter[tuple[str, str]]:
+        """The counts in a form that is the same in each run. `authored` has what is written in the runs without a fault.
+
+        The names that built-in controllers choose depend on which templates they have observed, so only their kinds count.
+        """
+        by_name, found = authored | (self.authored - self.by_components), Counter[tuple[str, str]]()
+        for (what, name), count in self.counts.items():
+            found[what, name if name in by_name else f"{name.partition(' ')[0]} *"] += count
+        return found
 
 
 def subject_of(write: Write) -> Object:
@@ -80,9 +93,7 @@ def subject_of(write: Write) -> Object:
     return write.new or write.old or {}
 
 
-def _counts(
-    writes: Sequence[Write], normaliser: Normaliser, authored: set[str]
-) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
+def _counts(writes: Sequence[Write], normaliser: Normaliser) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
     """Count creations and deletions, except for two that no operator can avoid, and their dependents.
 
     A cache may still have an owner that is deleted, and the garbage collector removes what is created for it. And nothing fences
@@ -104,9 +115,7 @@ def _counts(
             excused.add(metadata["uid"])
             undone.add(name)
         if not (write.old and write.new) and metadata["uid"] not in excused and not is_derived(value):
-            # The names that built-in controllers choose depend on which templates they have observed.
-            counted = name if name in authored else named(value["kind"], "*")
-            counts[CREATED if write.new else DELETED, counted] += 1
+            counts[CREATED if write.new else DELETED, name] += 1
     return counts, frozenset(undone)
 
 

@@ -29,11 +29,14 @@ class Finding(NamedTuple):
     effect: str
     step: int | None = None
     differences: Sequence[Difference] = ()
+    signature: frozenset[str] = frozenset()
+    """The objects, fields or requests of which the id is made."""
 
     @classmethod
     def of(cls, property_: str, signature: Iterable[str], effect: str, step: int | None = None) -> Finding:
         """Numbers are no part of the id: whether pod web-1 or web-2 is missing depends on the fault."""
-        return cls(properties.group_id(property_, (re.sub(r"\d+", "N", each) for each in signature)), property_, effect, step)
+        parts = frozenset(re.sub(r"\d+", "N", each) for each in signature)
+        return cls(properties.group_id(property_, parts), property_, effect, step, signature=parts)
 
 
 class Oracles(NamedTuple):
@@ -52,7 +55,7 @@ class Oracles(NamedTuple):
         reference = self.reference
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = happened(record)
-        found = [*ending_of(record), *(invariant(name, step) for name, step in broken.items())]
+        found = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
         if newer := sorted(run.newer - reference.newer):
             effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
             found.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
@@ -70,9 +73,6 @@ class Oracles(NamedTuple):
         if places := sorted({*reference.regenerated_in(run)} - reference.regenerated):
             fields = [f"{shown(path)} of {name}" for name, path in places]
             found.append(Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_some(fields)} anew"))
-        denied = [each for each in record.denied if not faults or each not in reference.denied]
-        if requests := sorted({request_of(each) for each in denied if each.resource != "events"}):
-            found.append(Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {listed(requests)}"))
         return found, sorted(set(notes))
 
     def of_state(
@@ -101,6 +101,12 @@ class Oracles(NamedTuple):
         is_consequence = own and finding.differences[0].path[:1] != ("status",)
         return [_of_differences(own, own, finding.step or 0)] if is_consequence else []
 
+    def _of_denials(self, record: Record) -> Iterator[Finding]:
+        """What is denied without any fault is reported once, not for each test."""
+        denied = [each for each in record.denied if not happened(record) or each not in self.reference.denied]
+        if requests := sorted({request_of(each) for each in denied if each.resource != "events"}):
+            yield Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {listed(requests)}")
+
     def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
         """Whether a missing object is only a remainder of a step that the fault has joined with the next one.
 
@@ -120,15 +126,13 @@ class Oracles(NamedTuple):
         return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
 
     def _of_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
-        usual = self.reference.counts
+        usual, counts = self.reference.counts, run.counted(self.reference.authored)
         for what, property_ in ((CREATED, properties.NO_EXTRA_CREATION), (DELETED, properties.NO_EXTRA_DELETION)):
-            extra = sorted(
-                name for (verb, name), count in run.counts.items() if verb == what and count > usual.get((what, name), 0)
-            )
+            extra = sorted(name for (verb, name), count in counts.items() if verb == what and count > usual.get((what, name), 0))
             causes = [name for name in extra if name in run.authored] or extra
             if names := [name for name in causes if name not in explained]:
                 texts = [
-                    f"{name} is {what} {_times(run.counts[what, name])}, without the fault {_times(usual.get((what, name), 0))}"
+                    f"{name} is {what} {_times(counts[what, name])}, without the fault {_times(usual.get((what, name), 0))}"
                     for name in names
                 ]
                 yield Finding.of(property_, map(_without_namespace, names), _some(texts))

@@ -33,9 +33,10 @@ class Reference(NamedTuple):
         names = RandomNames.learnt([_names(record, literal) for record in records])
         runs = [Observation.of(record, names, literal) for record in records]
         states: list[tuple[list[State], list[State]]] = [([], []) for _ in records[0].states]
+        authored = frozenset(name for run in runs for name in run.authored)
         counts: Counter[tuple[str, str]] = Counter()
         for record, run in zip(records, runs, strict=True):
-            counts |= Counter(run.counts)
+            counts |= run.counted(authored)
             is_late = record is not records[0] and record.longest_silence_s > patience_s
             for step, state in enumerate(run.states):
                 if state is not None:
@@ -44,7 +45,7 @@ class Reference(NamedTuple):
             literal,
             names,
             [Expected.learnt(*each) for each in states],
-            frozenset(name for run in runs for name in run.authored),
+            authored,
             counts,
             frozenset(name for run in runs for name in run.newer),
             denied=frozenset(each for record in records for each in record.denied),

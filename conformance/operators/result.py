@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.operators.campaign import Campaign
-from kubeproof.conformance.operators.groups import explained, simplest, timeline
+from kubeproof.conformance.operators.groups import by_cause, explained, simplest, timeline
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, ORDERS, Point
 from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
@@ -51,7 +51,10 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
         interruption = str(reason)
-    groups = [_group(campaign, members) for members in campaign.ledger.groups().values()]
+    groups = [
+        _group(campaign, first) | {"related": [_group(campaign, each) for each in others]}
+        for first, *others in by_cause(campaign.ledger.groups().values())
+    ]
     groups.sort(key=lambda group: group["verdict"] != Verdict.VIOLATED)
     violated = [group for group in groups if group["verdict"] == Verdict.VIOLATED]
     gaps = [*_gaps(campaign, interruption, len(groups) - len(violated))]
@@ -112,7 +115,8 @@ def _violation(campaign: Campaign, group: Mapping[str, Any]) -> dict[str, object
     """A group at the line of the plan that CI systems mark: its invariant, or its step."""
     plan = campaign.plan
     lines = [each.line for each in plan.invariants if each.name == group["property"]]
-    story = [*group["diff"][:DIFF_LINES], f"replay: {group['replay']}"]
+    related = [f"related: {_caused(each)} [{each['id']}]" for each in group["related"]]
+    story = [*group["diff"][:DIFF_LINES], f"replay: {group['replay']}", *related]
     line = lines[0] if lines else plan.lines[max(1, group["step"] or 0) - 1]
     return {
         "property": group["property"],
@@ -160,15 +164,15 @@ def _covered(campaign: Campaign) -> str:
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
     orders = counted(len({case.order for case in cases if case.faults or not singles}), "order")
     selected = sum(bool(case.faults) for case in campaign.ledger.entries)
+    parts = [f"{counted(sum(bool(case.faults) for case in cases), 'test')} with faults"] if singles else []
+    parts += [f"{sum(not case.faults for case in cases)} without"] if singles else []
+    parts += [f"{len(campaign.applicable) - selected:,} not selected"] if selected < len(campaign.applicable) else []
     return (
         (f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault")
         + (f" and {counted(pairs, 'pair')} of faults, the closest first" if pairs else "")
-        + (
-            f" ({selected:,} selected of {counted(len(campaign.applicable), 'test')})"
-            if selected < len(campaign.applicable)
-            else ""
-        )
-        + f", in {orders} of the built-in controllers; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
+        + f", in {orders} of the built-in controllers"
+        + (f" ({', '.join(parts)})" if parts else "")
+        + f"; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
 from kubeproof.conformance.report.results import coloured, lines_for_people, printable
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -48,12 +49,19 @@ def _group(group: Mapping[str, Any]) -> Iterator[str]:
         "writes": _narrow(_writes(group["timeline"])),
         "diff": _narrow(_cut(group["diff"], DIFF_MAX)),
         "also": _narrow(group["also"]),
+        "denied": [] if group["property"] == NO_DENIED_REQUEST else _narrow(group["denied"]),
         "log": _narrow(group["log"] if len(group["log"]) <= LOG_MAX else [*group["log"][:3], "...", *group["log"][-2:]]),
         "file": [group["file"]] if "file" in group else [],
         "replay": [group["replay"]],
+        "related": [line for each in group["related"] for line in _related(each)],
     }
     for label, texts in parts.items():
         yield from (f"  {line}" for line in _labelled(label, texts))
+
+
+def _related(group: Mapping[str, Any]) -> list[str]:
+    count = len(group["faults"])
+    return _narrow([f"{group['id']}: {group['effect']}", f"  {count:,} test{'s' * (count > 1)}, such as `{group['faults'][0]}`"])
 
 
 def _writes(timeline: Sequence[Mapping[str, Any]]) -> list[str]:

@@ -16,9 +16,8 @@ from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
-from kubeproof.conformance.operators.harness.steps import NotPossible, request_for, title
+from kubeproof.conformance.operators.harness.steps import NotPossible, rejection, request_for, title
 from kubeproof.conformance.operators.harness.store import Origin
-from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
 
@@ -136,8 +135,9 @@ class Play:
         self._lock_step.disturb()
         if response.code < 300:
             return ""
-        self._log.note("error", f"{title(step)}: {response.code} {message_of(response)}")
-        return message_of(response)
+        problem = rejection(response)
+        self._log.note("error", f"{title(step)}: {response.code} {problem}")
+        return problem
 
     async def _take_or_end(self) -> None:
         """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""

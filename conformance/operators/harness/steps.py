@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.serve.manifests import HEADERS, QUERY, path_of
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.conformance.serve.manifests import HEADERS, QUERY, message_of, path_of
+from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client.requests import NODES, PODS, create, delete, merge
 
@@ -48,6 +49,11 @@ def request_for(step: Step, cluster: Cluster) -> Request:
             return Request("PATCH", path, QUERY, HEADERS, json.dumps(step.value).encode())
         case "delete":
             return Request("DELETE", path, {"propagationPolicy": "Background"})  # as kubectl does, also for Jobs
+
+
+def rejection(response: Response) -> str:
+    """Why a step was rejected. The API server quotes the whole patched object before what is wrong with it, which is left out."""
+    return re.sub(r'^.*? is invalid: patch: Invalid value: "(?:[^"\\]|\\.)*": ', "", message_of(response))
 
 
 def _pod(selection: Object, cluster: Cluster) -> Object:

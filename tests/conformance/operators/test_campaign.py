@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.operators import campaign
+from kubeproof.conformance.operators import campaign, groups
 from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, Write
 from kubeproof.conformance.operators.ledger import Case
@@ -115,6 +115,7 @@ def test_holds_says_what_was_covered(scripted: Any) -> None:
     found = result().require("same_state")
     assert (found.tests, found.groups, runs[KILL], runs["no fault (reverse)"]) == (TESTS, [], 1, 3)
     assert found.message.startswith("the operator withstands 11 single faults at 2 writes and 1 step, in 2 orders")
+    assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
 
 
@@ -130,13 +131,33 @@ def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch:
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
 
 
+def test_effects_of_one_cause_are_one_group_and_are_accepted_one_by_one(scripted: Any) -> None:
+    wrong = {KILL: Run("a"), "kill-before 1 create configmaps default/c #1": Run("ab"), "down 1": Run("abc", "y")}
+    scripted(lambda name, *_: wrong.get(name, Run("abc")))
+    first, second = result().groups
+    [related] = first.related
+    assert (first.diff, related.diff, second.related) == (["- ConfigMap c"], ["- ConfigMap b", "- ConfigMap c"], [])
+    assert f"related:  {related.id}: after step 1" in command("operator", "plan.yaml", "--", "manager")[1]
+    command("operator", "plan.yaml", "--accept", first.id)
+    assert [each.id for each in result().groups] == [related.id, second.id]
+
+
+def test_a_finalizer_is_what_an_update_removes() -> None:
+    old = {"kind": "Shop", "metadata": {"name": "a", "finalizers": ["shop/stock"], "deletionTimestamp": "2026-01-01T00:00:00Z"}}
+    write = Write(1, OPERATOR, "patch", Key("shops", "default", "a"), old, None)
+    [event] = groups.timeline(Record(OperatorTest(), Ending("completed", 1), writes=(write,)))
+    assert event.text == "the operator removes the finalizer shop/stock from Shop a, which is then gone"
+
+
 def test_the_replay_command_runs_that_test(scripted: Any) -> None:
-    scripted(lambda name, *_: Run("a") if name == f"{KILL} (reverse)" else None)
+    runs = scripted(lambda name, *_: Run("a") if name == f"{KILL} (reverse)" else None)
     [group] = result(patience_s=2).groups
     words = shlex.split(group.replay)
     assert words[-5:] == ["--patience", "2", "--", "manager", "it's $mine"]
+    runs.clear()
     code, text = command(*words[1:])
-    assert (code, f"{group.id}: " in text, "(1 selected of 22 tests)" in text) == (1, True, True)
+    assert (runs["no fault"], runs["no fault (reverse)"]) == (1, 2 + 1)  # the last is the control of the failure
+    assert (code, f"{group.id}: " in text, "(1 test with faults, 2 without, 21 not selected)" in text) == (1, True, True)
     with pytest.raises(InvalidInput, match=r"no such fault applies.*did you mean kill-after"):
         result(replay=KILL.replace("/a", "/c"))
 
@@ -219,14 +240,15 @@ def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
 
 def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
     scripted(lambda name, *_: loses_b(name) and Run("a", denied=(Denied("get", "", "secrets", "default"),) * (name == KILL)))
-    [group] = result().groups
+    denial, group = result().groups
+    assert (denial.effect, denial.diff) == ("RBAC denies the operator to get secrets", group.diff)
     assert command("operator", "plan.yaml", "--accept", group.id) == (0, "")
     assert Path("plan.yaml").read_text() == f"{PLAN}accept:\n- {group.id}\n"
     found = result(service_account="default/manager")
     assert [(each.property, each.faults) for each in found.groups] == [("no_denied_request", [KILL])]
     assert [each["message"] for each in found.denied] == [f"get secrets in default, only after a fault, such as `{KILL}`"]
     code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "--", "manager")
-    assert (code, f"accepted: {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
+    assert (code, f" {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
 
 
 def test_pairs_come_closest_first_and_can_be_replayed(scripted: Any) -> None:
@@ -258,12 +280,12 @@ def test_results_for_other_tools(scripted: Any) -> None:
     scripted(lambda name, *_: Run(value=text, log=text) if name == KILL else loses_b(name))
     files = ["--junit", "j.xml", "--sarif", "s.json", "--report", "p.html", "--out", "out"]
     code, printed = command("operator", "plan.yaml", "--json", *files, "--", "manager")
-    groups = json.loads(printed)["groups"]
-    assert (code, len(groups)) == (1, 2)
-    assert text in Path(groups[0]["file"]).read_text()
+    found = json.loads(printed)["groups"]
+    assert (code, len(found)) == (1, 2)
+    assert text in Path(found[0]["file"]).read_text()
     findings = json.loads(Path("s.json").read_text())["runs"][0]["results"]
     assert [each["locations"][0]["physicalLocation"]["region"]["startLine"] for each in findings] == [3, 3]
-    assert all(each["replay"] in str(ElementTree.parse("j.xml").findtext("*/failure")) for each in groups)
+    assert all(each["replay"] in str(ElementTree.parse("j.xml").findtext("*/failure")) for each in found)
     page = Path("p.html").read_text()
     assert ("<script>alert" in page, "&lt;script&gt;alert" in page, '<li class="fault">' in page) == (False, True, True)
     assert "\x1b" not in command("operator", "plan.yaml", "--", "manager")[1]
@@ -284,8 +306,13 @@ def test_a_lease_that_a_busy_machine_has_lost_is_no_violation(scripted: Any, los
     assert (found.verdict, found.groups) == (verdict, [])
 
 
+def test_a_fault_free_run_that_has_lost_its_lease_is_repeated(scripted: Any) -> None:
+    scripted(lambda name, count, _: Run(exits=name == "no fault" and count < 4, log="leader election lost"))
+    assert result().holds
+
+
 @pytest.mark.parametrize(("reason", "replica", "is_starved"), [("exit", 2, True), ("no-start", 2, True), ("exit", 1, False)])
 def test_a_lost_lease_is_recognised_before_a_stack_trace(reason: Any, replica: int, is_starved: bool) -> None:
     timeline = (Entry(1, 0, "log", "leader election lost", replica), Entry(1, 0, "log", "proc.go:290", 2))
     record = Record(OperatorTest(), Ending(reason, 1, "its last output: proc.go:290"), ({},), (), timeline)
-    assert campaign._is_starved(record) == is_starved
+    assert campaign.is_starved(record) == is_starved

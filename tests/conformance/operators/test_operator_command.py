@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import json
+import os
 import pickle
 import signal
 import subprocess
 import sys
 import time
-from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 import kubeproof
 from kubeproof.conformance.operators import tester
-from kubeproof.conformance.operators.harness.inputs import OperatorTest
+from kubeproof.conformance.operators.harness.inputs import OperatorTest, Step
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.run.unfinished import program_digest
 from kubeproof.conformance.workers import cluster
@@ -50,29 +51,37 @@ def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None
     assert [effect in each.effect for each in result.groups if effect] == [True] * bool(effect), result
 
 
-def busy_workers(root: psutil.Process) -> list[int]:
-    """Return the children of `root` that have a guard and an operator, from one list: a process may exit meanwhile."""
-    parents = {each.pid: each.info["ppid"] for each in psutil.process_iter(["ppid"])}
-    children = Counter(parents.values())
-    return [pid for pid, parent in parents.items() if parent == root.pid and children[pid] >= 2]
+def command_lines(text: str) -> list[list[str]]:
+    """Return the command lines that contain a text. A process that has ended has none, whether it was reaped or not."""
+    lines = [each.info["cmdline"] or [] for each in psutil.process_iter(["cmdline"])]
+    return [line for line in lines if any(text in word for word in line)]
+
+
+def wait_until(condition: Callable[[], bool]) -> None:
+    end = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < end
+        time.sleep(0.25)
 
 
 @pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=slow), signal.SIGKILL])
 def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
-    command = [sys.executable, "-m", "kubeproof", "operator", plan, "--patience", "600", "--jobs", "2", "--", *widgets.COMMAND]
-    with subprocess.Popen(command, cwd=plan.parent, stderr=subprocess.DEVNULL) as process:
-        root, end = psutil.Process(process.pid), time.monotonic() + 120
+    """The command, its workers, their guards and the operators all have the folder in their command lines."""
+    folder, operator = str(plan.parent), [*widgets.COMMAND, str(plan)]
+    command = [sys.executable, "-m", "kubeproof", "operator", plan, "--patience", "600", "--jobs", "2", "--", *operator]
+    with subprocess.Popen(command, cwd=folder, env=os.environ | {"TMPDIR": folder}, stderr=subprocess.DEVNULL) as process:
         try:
-            while len(busy_workers(root)) < 2:
-                assert time.monotonic() < end
-                time.sleep(0.1)
-            descendants = root.children(recursive=True)
+            wait_until(lambda: [line[1:] for line in command_lines(folder)].count(operator[1:]) == 2)
         finally:
             process.send_signal(number)
-    _, alive = psutil.wait_procs(descendants, timeout=30)
-    assert [
-        each for each in psutil.process_iter(["status"]) if each in alive and each.info["status"] != psutil.STATUS_ZOMBIE
-    ] == []
+    wait_until(lambda: not command_lines(folder))
+    assert [*plan.parent.glob("kubeproof-*")] == []
+
+
+def test_a_typo_in_a_patch_is_named() -> None:
+    typo = Step("patch", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default", "lables": {"a": 'b"'}}})
+    ending = widgets.run(widgets.operator(steps=[typo], nodes=1), judge=widgets.Counts([0])).ending
+    assert ending.message.endswith('was rejected: strict decoding error: unknown field "metadata.lables"')
 
 
 def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
