@@ -90,6 +90,17 @@ def findings(story: Story) -> list[Finding]:
     return found[0]
 
 
+def test_a_controllers_object_counts_alike_whether_the_operator_touches_it_or_not() -> None:
+    def story(touches_in_test: bool) -> Story:
+        def write(it: History, is_test: bool) -> None:
+            it.put("Claim", "a", actor="statefulset-controller")
+            it.put("Claim", "a", actor=OPERATOR if is_test == touches_in_test else "expander")
+
+        return write
+
+    assert findings(story(True)) == findings(story(False)) == []
+
+
 def owned_by(owner: Any) -> Any:
     return {"ownerReferences": [{"kind": owner["kind"], "name": owner["metadata"]["name"], "uid": owner["metadata"]["uid"]}]}
 
