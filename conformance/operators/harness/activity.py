@@ -31,13 +31,20 @@ class Probe(Protocol):
 class ThreadProbe:
     """Reads the scheduler's state of each thread from Linux's /proc, which psutil does not offer."""
 
+    def __init__(self) -> None:
+        self._awake = 0, ""
+        """The process and the thread that were last found awake. On a busy machine they often still are."""
+
     def progress(self, pids: Collection[int]) -> Hashable:
         """The processor time of each process in nanoseconds."""
         return tuple(map(_processor_ns, pids))
 
     def are_asleep(self, pids: Collection[int]) -> bool:
-        """The state follows the name of the program, which may contain parentheses."""
-        return all(_read(f"{thread}/stat").rpartition(b")")[2][1:2] not in (b"R", b"D") for thread in _threads(pids))
+        """Stops at the first thread that is awake."""
+        if self._awake[0] in pids and _is_awake(self._awake[1]):
+            return False
+        self._awake = next(((pid, each) for pid in pids for each in _threads([pid]) if _is_awake(each)), (0, ""))
+        return not self._awake[0]
 
     def interval_s(self) -> float:
         """The states are exact, so there is no need to wait."""
@@ -87,6 +94,11 @@ def _processor_ns(pid: int) -> int | None:
         return time.clock_gettime_ns(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns
     except OSError:
         return None
+
+
+def _is_awake(thread: str) -> bool:
+    """The state follows the name of the program, which may contain parentheses."""
+    return _read(f"{thread}/stat").rpartition(b")")[2][1:2] in (b"R", b"D")
 
 
 def _threads(pids: Collection[int]) -> list[str]:
