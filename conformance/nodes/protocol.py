@@ -6,7 +6,7 @@ The JSON Schema of a line is generated from these types, and stored in `node-v1.
 from __future__ import annotations
 
 from importlib.resources import files
-from typing import Annotated, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal, Optional, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
@@ -17,12 +17,21 @@ STANDARD_EVENTS = ("campaign", "heartbeat", "propose", "restart")
 EVENTS_MAX, SENDS_MAX = 32, 64
 """The greatest number of events in a state, and of messages in a step."""
 
-Count = Annotated[int, Meta(ge=0, le=2**63 - 1)]
-Number = Annotated[int, Meta(ge=1, le=2**63 - 1)]
+COUNT_MAX = 2**63 - 1
+Count = Annotated[int, Meta(ge=0, le=COUNT_MAX)]
+Number = Annotated[int, Meta(ge=1, le=COUNT_MAX)]
 Option = bool | int | str
 
 
 class _Line(Struct, forbid_unknown_fields=True, omit_defaults=True): ...
+
+
+# Go encodes an empty slice or map as null, and Rust a missing value. Decoding replaces it, so no other code sees it.
+if TYPE_CHECKING:
+    Value = TypeVar("Value")
+    OrNull = Annotated[Value, None]
+else:
+    OrNull = Optional
 
 
 # ---- both directions
@@ -95,8 +104,11 @@ class Greeting(_Line):
     version: int
     name: str
     restores: bool = False
-    options: dict[str, Option] = {}
-    events: tuple[str, ...] = ()
+    options: OrNull[dict[str, Option]] = {}
+    events: OrNull[tuple[str, ...]] = ()
+
+    def __post_init__(self) -> None:
+        self.options, self.events = self.options or {}, self.events or ()
 
 
 class Begun(_Line):
@@ -132,25 +144,35 @@ class Observation(_Line):
     term: Count
     log: Annotated[tuple[Entry, ...], Meta(min_length=1)]
     commit_index: Count
-    voted_for: Count = 0
-    leader: Count = 0
-    progress: tuple[Progress, ...] = ()
+    voted_for: OrNull[Count] = 0
+    leader: OrNull[Count] = 0
+    progress: OrNull[tuple[Progress, ...]] = ()
+
+    def __post_init__(self) -> None:
+        self.voted_for, self.leader, self.progress = self.voted_for or 0, self.leader or 0, self.progress or ()
 
 
 class Situation(Observation):
     """To `observe`: also the events that are offered now, and all else that matters, in canonical form."""
 
-    events: Annotated[tuple[Event, ...], Meta(max_length=EVENTS_MAX)] = ()
+    events: OrNull[Annotated[tuple[Event, ...], Meta(max_length=EVENTS_MAX)]] = ()
     state: Any = None
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        self.events = self.events or ()
 
 
 class Stepped(_Line):
     """To `step`: what is sent, and what could be seen in between; or that it is not enabled; or the last words."""
 
     enabled: bool = True
-    sends: Annotated[tuple[Message, ...], Meta(max_length=SENDS_MAX)] = ()
-    between: tuple[Observation, ...] = ()
+    sends: OrNull[Annotated[tuple[Message, ...], Meta(max_length=SENDS_MAX)]] = ()
+    between: OrNull[tuple[Observation, ...]] = ()
     panic: str | None = None
+
+    def __post_init__(self) -> None:
+        self.sends, self.between = self.sends or (), self.between or ()
 
 
 Answer = Greeting | Begun | Restored | Situation | Stepped
