@@ -68,6 +68,13 @@ def _commits_own_term(before: Observed, after: Observed) -> bool:
 
 def _keeps(before: Observed, after: Observed, acknowledged: int) -> bool:
     """Whether a node has kept its acknowledged entries. Compacted entries count as kept."""
-    first = after.log[0].index if after.log else 0
-    there = set(after.log)
-    return all(entry in there for entry in before.log if first <= entry.index <= acknowledged)
+    if not (before.log and after.log):
+        return all(entry.index > acknowledged for entry in before.log)
+    there = {entry.index: entry for entry in after.log}
+    # The first entry of a log stands for compacted ones. It has the term of the last of them, but not its data.
+    first = max(before.log[0].index, after.log[0].index)
+    return all(
+        entry.index in there and (there[entry.index].term == entry.term if entry.index == first else there[entry.index] == entry)
+        for entry in before.log
+        if after.log[0].index <= entry.index <= acknowledged
+    )

@@ -115,3 +115,11 @@ def test_an_acknowledgement_of_another_term_is_none() -> None:
 def test_what_is_only_seen_in_passing_is_judged() -> None:
     passing = Answer("s", between=(changed(FOLLOWER, commit_index=1),))
     assert after(Member(2, "s"), FOLLOWER, FOLLOWER, passing, "receive").broken == ("commit_index_never_falls",)
+
+
+def test_compacted_entries_are_kept_though_their_data_is_gone() -> None:
+    compacted = changed(FOLLOWER, log=(Entry(2, 1), LOG[2]))
+    assert broken_promises(FOLLOWER, compacted, 3, restarts=False) == []
+    assert broken_promises(compacted, FOLLOWER, 3, restarts=True) == []
+    for log in ((Entry(2, 2), LOG[2]), (Entry(2, 1),), (Entry(2, 1), Entry(3, 1, "x"))):
+        assert broken_promises(FOLLOWER, changed(FOLLOWER, log=log), 3, restarts=False) == ["acknowledged_entries_kept"]
