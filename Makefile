@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
+.PHONY: ci help setup verify adapters test-adapters explore-full test test-long test-slow test-fast test-lowest test-newest test-ray check docs benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -33,6 +33,10 @@ verify: setup  ## the main job: check everything that ships
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out
 	$(RUN) kubeproof adapters
+
+# Tests of the other nodes are skipped without them: CI has no time to build Rust. Exit code 2 means that one is left out.
+test-adapters: setup
+	$(RUN) kubeproof adapters etcd-raft raftos pysyncobj || [ $$? = 2 ]
 
 explore-full: setup adapters  ## explore the big scenarios, and find every documented bug (minutes)
 	$(RUN) kubeproof explore --group full
@@ -65,7 +69,7 @@ test-long: setup  ## run the other tests, with all checks, other versions of Pyt
 ci: test  ## run all that continuous integration does
 	@$(MAKE) --no-print-directory test-long
 
-$(LONG_PARTS): adapters
+$(LONG_PARTS): test-adapters
 $(filter-out tests/impl tests/models,$(PARTS)): compiled
 
 # pytest exits with 5 if all tests of a part are marked slow.

@@ -20,6 +20,8 @@ setup(
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
         "kubeproof.conformance.nodes": ["*.schema.json"],
         "kubeproof.conformance.nodes.etcd_raft_go": ["*.go", "go.mod", "go.sum"],
+        "kubeproof.conformance.nodes.hashicorp_raft": ["*.go", "go.mod", "go.sum"],
+        "kubeproof.conformance.nodes.tikv_raft": ["src/*.rs", "*.toml", "Cargo.lock"],
         "kubeproof.conformance.record.kubernetes": ["everyday.ndjson"],
         "kubeproof.conformance.recorders": ["*/*.go", "*/Cargo.toml", "*/src/*.rs", "python/*.py"],
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],

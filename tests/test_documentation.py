@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kubeproof.conformance.nodes import etcd_raft_go
+from kubeproof.conformance.nodes.programs import PROGRAMS
 from tests import commands
 
 pytestmark = pytest.mark.long
@@ -70,8 +70,9 @@ def check_output(example: Example, output: str) -> None:
 def test_example(example: Example, tmp_path: Path) -> None:
     if "record etcd" in example.command and shutil.which("etcd") is None:
         pytest.skip("no etcd is installed")
-    if "--node etcd-raft" in example.command and not etcd_raft_go.is_built():
-        pytest.skip(str(etcd_raft_go.why_not_built()))
+    for name, program in PROGRAMS.items():
+        if f"--node {name}" in example.command and (why := program.why_not_built()):
+            pytest.skip(why)
     run(example, ROOT, environment(tmp_path))
 
 

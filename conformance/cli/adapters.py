@@ -12,14 +12,15 @@ import click
 def adapters(names: tuple[str, ...]) -> int:
     """Install third-party implementations of Raft.
 
-    `--node NAME` and the scenarios about them use these: releases of PySyncObj, raftos, and a program in Go around
-    go.etcd.io/raft, which needs Go 1.26. Without NAME all are installed; for those that cannot be installed, the reason is
-    printed.
+    `--node NAME` and the scenarios about them use these: releases of PySyncObj, raftos, and programs around go.etcd.io/raft
+    and hashicorp/raft, which need Go 1.26, and around tikv's raft, which needs Rust. Without NAME all are installed; for those
+    that cannot be installed, the reason is printed.
 
     \b
     Examples:
       kubeproof adapters
       kubeproof adapters pysyncobj                    all its releases
+      kubeproof adapters tikv-raft hashicorp-raft
       kubeproof adapters raftos-0.2.6 pysyncobj-0.3.17
     """
     from kubeproof.conformance.nodes.catalogue import not_installed
@@ -45,10 +46,11 @@ def adapters(names: tuple[str, ...]) -> int:
 
 def installers() -> dict[str, Callable[[], None]]:
     """The installer of each implementation, by the name that `--node` accepts."""
-    from kubeproof.conformance.nodes import etcd_raft_go
     from kubeproof.conformance.nodes.catalogue import PYSYNCOBJ, RAFTOS
+    from kubeproof.conformance.nodes.programs import PROGRAMS
     from kubeproof.conformance.nodes.pysyncobj import versions
     from kubeproof.conformance.nodes.raftos.release import RELEASE
 
     releases = {f"{PYSYNCOBJ}{version}": versions.release(version).install for version in versions.SHA256}
-    return {etcd_raft_go.PROGRAM: etcd_raft_go.build, RAFTOS: RELEASE.install, **releases}
+    programs = {name: program.build for name, program in PROGRAMS.items()}
+    return {**programs, RAFTOS: RELEASE.install, **releases}

@@ -22,6 +22,7 @@ TEXT_MAX = 400
 @click.command()
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, required=True)
 @click.option("--node", required=True, metavar="NODE", help="The implementation to compare: a name or a command.")
+@click.option("--observable", is_flag=True, help="Compare only messages and public state, which any node has.")
 @set_option
 @threads_option
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
@@ -30,6 +31,7 @@ TEXT_MAX = 400
 def compare(
     scenarios: tuple[str, ...],
     node: str,
+    observable: bool,
     settings: tuple[str, ...],
     threads: int | None,
     steps: int | None,
@@ -40,21 +42,27 @@ def compare(
 
     Both take the same steps in every local state that a scenario reaches.
 
-    SCENARIO is one of the system raft. The implementation must report its state in the reference's terms.
+    SCENARIO is one of the system raft. Without --observable, the implementation must report its state in the reference's terms.
 
     \b
     Examples:
       kubeproof compare raft-elections raft-crash --node etcd-raft
+      kubeproof compare raft-elections --node tikv-raft --observable
       kubeproof compare raft-membership --node etcd-raft --steps 1000000
     """
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.compare import compare as compare_all
-    from kubeproof.conformance.scenarios.compare import compare_at_random
+    from kubeproof.conformance.scenarios.compare import compare_at_random, compare_observable
+
+    if observable and steps:
+        raise click.UsageError("expected no --steps with --observable: random walks compare the whole state")
 
     def judge(name: str, limits: Limits) -> Result:
         if steps:
             return compare_at_random(name, settings, node, steps, seed, limits)
         with progress_line() as show:
+            if observable:
+                return compare_observable(name, settings, node, limits, show)
             return compare_all(name, settings, node, limits, threads or available_processors(), show)
 
     return report.judge("comparison", scenarios, judge, comparison_lines)

@@ -85,8 +85,10 @@ def verify(
             raise click.ClickException(f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`")
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
-        from kubeproof.conformance.scenarios.verify import groups
+        from kubeproof.conformance.scenarios.verify import groups, skipped
 
+        if line := skipped():
+            click.echo(line, err=True)
         return print_groups(groups(20 if quick else 200, limits, cluster), report, verbose=verbose)
     for node in project.nodes:
         if not node.scenarios:

@@ -7,42 +7,51 @@ from collections.abc import Mapping
 from hashlib import sha256
 from pathlib import Path
 
-from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Node
+from kubeproof.conformance.nodes.options import require_own
+from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
+from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.nodes.raftos import Raftos
 from kubeproof.conformance.nodes.raftos.release import RELEASE
-from kubeproof.conformance.nodes.reference import Reference
+from kubeproof.conformance.nodes.reference import Reference, reference_options
 from kubeproof.conformance.run.verdict import InvalidInput
 
 REFERENCE = "reference"
 """impl/raft."""
 PYSYNCOBJ = "pysyncobj-"
+PYSYNCOBJ_OPTIONS = ("command_bytes", "batch_bytes")
 RAFTOS = f"raftos-{RELEASE.package.version}"
 
-Options = Mapping[str, int | bool]
+Options = Mapping[str, Option]
 """The configuration of nodes. Missing options have the implementation's defaults."""
 
 
 def not_installed(name: str) -> str | None:
     """Explain how to install an implementation that is missing; None if it is installed."""
-    if name == etcd_raft_go.PROGRAM:
-        return etcd_raft_go.why_not_built()
+    if name in PROGRAMS:
+        return PROGRAMS[name].why_not_built()
     if name == RAFTOS:
         return RELEASE.missing()
     version = name.removeprefix(PYSYNCOBJ)
     return versions.release(version).missing() if version in versions.SHA256 else None
 
 
-def node_of(name: str, members: int, options: Options) -> Node:
-    """Create the nodes of a cluster by the name of their implementation. InvalidInput if it is unknown or not installed."""
+def node_of(name: str, members: int, options: Options, own: Options | None = None) -> Node:
+    """Create the nodes of a cluster by the name of their implementation. InvalidInput if it is unknown or not installed.
+
+    `options` follow from a scenario's settings. `own` are its `node_options`, which take precedence.
+    """
     if missing := not_installed(name):
         raise InvalidInput("node", None, missing)
+    if own:
+        require_own(own, options_of(name))
+    options = {**options, **(own or {})}
     if name == REFERENCE:
         return Reference(members, options)
-    if name == etcd_raft_go.PROGRAM:
-        return Child(shlex.quote(str(etcd_raft_go.built())), members, options)
+    if name in PROGRAMS:
+        return Child(shlex.quote(str(PROGRAMS[name].built())), members, options)
     if is_program(name):
         return Child(name, members, options)
     if name == RAFTOS:
@@ -51,13 +60,26 @@ def node_of(name: str, members: int, options: Options) -> Node:
     return _pysyncobj(name.removeprefix(PYSYNCOBJ), members, options)
 
 
+def options_of(name: str) -> Options:
+    """Return the options that an implementation has, with their defaults."""
+    node = node_of(name, 1, {})
+    if isinstance(node, Child):
+        with node:
+            return node.greeting.options
+    if name == REFERENCE:
+        return reference_options()
+    return dict.fromkeys(() if name == RAFTOS else PYSYNCOBJ_OPTIONS, 0)
+
+
 def is_program(name: str) -> bool:
     """Whether the name is a program's command line (nodes/child.py). The program may change from one run to the next."""
-    return not name.startswith(PYSYNCOBJ) and name not in (REFERENCE, etcd_raft_go.PROGRAM, RAFTOS)
+    return not name.startswith(PYSYNCOBJ) and name not in (REFERENCE, *PROGRAMS, RAFTOS)
 
 
 def digests(name: str) -> tuple[str, ...]:
     """Digest the files that a command line names, to detect that the program has changed. Its imports are not included."""
+    if name in PROGRAMS:
+        return (PROGRAMS[name].built().parent.name,)
     if not is_program(name):
         return ()
     named = [Path(word) for word in shlex.split(name)]
@@ -66,7 +88,7 @@ def digests(name: str) -> tuple[str, ...]:
 
 def answers_as_reference(name: str) -> bool:
     """Whether the implementation has the reference's options, and returns its state in the same format (nodes/words.py)."""
-    return name in (REFERENCE, etcd_raft_go.PROGRAM)
+    return name in (REFERENCE, ETCD.name)
 
 
 def require_no_program(name: str | None) -> None:
@@ -76,14 +98,14 @@ def require_no_program(name: str | None) -> None:
 
 
 VERSIONS = tuple(f"{PYSYNCOBJ}{version}" for version in versions.SHA256)
-NAMES = (REFERENCE, etcd_raft_go.PROGRAM, RAFTOS, *VERSIONS)
+NAMES = (REFERENCE, *PROGRAMS, RAFTOS, *VERSIONS)
 
 
 def _pysyncobj(version: str, members: int, options: Options) -> Node:
     if version not in versions.SHA256:
         raise InvalidInput("node", None, f"expected {' or '.join(VERSIONS)}, got {PYSYNCOBJ}{version}")
-    _only(options, "command_bytes", "batch_bytes")
-    return PySyncObj(version, members, **options)
+    _only(options, *PYSYNCOBJ_OPTIONS)
+    return PySyncObj(version, members, **{name: int(size) for name, size in options.items() if size})
 
 
 def _only(options: Options, *known: str) -> None:

@@ -89,6 +89,11 @@ class Child:
         """Return the node's observation in this state."""
         return observed(situation(_local(state).told))
 
+    @property
+    def greeting(self) -> protocol.Greeting:
+        """The program's response to `hello`."""
+        return self._conversation.greeting
+
     def anew(self) -> Conversation:
         """Start a separate process, which has not received any calls."""
         return Conversation(self.name, self._members, self._options, self._answer_s)

@@ -35,7 +35,7 @@ class Conversation:
         self._options = dict(options)
         self._process = Process(_words(command), command, answer_s)
         try:
-            self._greeting = self._greeted()
+            self.greeting = self._greeted()
         except BaseException:
             self.end()
             raise
@@ -43,7 +43,7 @@ class Conversation:
     @property
     def restores(self) -> bool:
         """Whether the node can restore states."""
-        return self._greeting.restores
+        return self.greeting.restores
 
     def end(self) -> None:
         """End the process."""
@@ -90,7 +90,7 @@ class Conversation:
         """Decode the response to `observe`. Returns it in canonical JSON."""
         situation = self._decoded(line, protocol.Situation, "observe")
         self._check(situation, "observe")
-        known = (*protocol.STANDARD_EVENTS, *self._greeting.events)
+        known = (*protocol.STANDARD_EVENTS, *self.greeting.events)
         for event in situation.events:
             if event.name not in known:
                 raise self._expected("observe", "events.name", f"{', '.join(known)} (other names are told by hello)", event.name)

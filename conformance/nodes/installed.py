@@ -113,7 +113,8 @@ def run_installer(command: Sequence[str], folder: Path | None = None) -> None:
     if done.returncode != 0:
         lines = [line.strip() for line in done.stderr.splitlines() if line.strip()]
         errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]  # pip adds hints after them
-        raise CannotBeInstalled((errors or lines or [f"{command[0]} exited with code {done.returncode}"])[-1])
+        of_cargo = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")][:1]  # its causes follow
+        raise CannotBeInstalled((errors or of_cargo or lines or [f"{command[0]} exited with code {done.returncode}"])[-1])
 
 
 def _python_with_pip(folder: Path) -> str:

@@ -1,10 +1,13 @@
-"""Converts a setup of Raft to options of a third-party node."""
+"""The options of a third-party node: those that follow from a setup of Raft, and its own."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
+import json
+from collections.abc import Collection, Mapping
 from dataclasses import fields
 
+from kubeproof.conformance.nodes.protocol import COUNT_MAX, Option
+from kubeproof.conformance.run.names import unknown_key
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -43,6 +46,17 @@ def refuse(setup: Setup, names: Collection[str], why: str) -> None:
     for name in names:
         if getattr(setup, name):
             raise InvalidInput(name, None, f"expected none: {why}")
+
+
+def require_own(own: Mapping[str, Option], defaults: Mapping[str, Option]) -> None:
+    """Raise InvalidInput unless the node has each of these options, with a default of the same type."""
+    for name, value in own.items():
+        field = f"node_options.{name}"
+        if name not in defaults:
+            raise InvalidInput(field, None, unknown_key(name, defaults) if defaults else "expected none: the node has no options")
+        if type(value) is not type(defaults[name]) or (isinstance(value, int) and not 0 <= value <= COUNT_MAX):
+            expected = {bool: "true or false", int: "a number from 0", str: "text"}[type(defaults[name])]
+            raise InvalidInput(field, None, f"expected {expected}, got {json.dumps(value)}")
 
 
 def _values(setup: Setup) -> Options:

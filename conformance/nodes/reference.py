@@ -19,11 +19,21 @@ from kubeproof.conformance.nodes.translation import observed
 from kubeproof.conformance.nodes.words import decoded, event_of, sends_of, told
 from kubeproof.conformance.systems.raft.model.member import CUT_OFF, RECONNECT, STOP, Members
 from kubeproof.conformance.systems.raft.model.prepare import prepared
-from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_BUGS, Setup
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running
+from kubeproof.impl.raft.bugs import KNOWN_BUGS
 
 OF_THE_WORLD = (STOP, CUT_OFF, RECONNECT)
 """Events that the environment causes, which are no steps of the node itself."""
+
+
+def reference_options() -> dict[str, protocol.Option]:
+    """Return the options with their defaults: the settings of a setup, and a switch for each bug."""
+    return {**_settings(), **dict.fromkeys((*KNOWN_BUGS, *EXPLORED_APPLICATION_BUGS), False)}
+
+
+def _settings() -> dict[str, int]:
+    return {each.name: each.default for each in fields(Setup) if isinstance(each.default, int) and each.name != "members"}
 
 
 class Reference:
@@ -31,8 +41,8 @@ class Reference:
 
     name = "impl/raft"
 
-    def __init__(self, members: int, options: Mapping[str, int | bool]) -> None:
-        known = {each.name for each in fields(Setup)}
+    def __init__(self, members: int, options: Mapping[str, protocol.Option]) -> None:
+        known = _settings()
         sizes: dict[str, Any] = {name: value for name, value in options.items() if name in known}
         bugs = [name for name, value in options.items() if name not in known and value]
         self._setup = Setup(members=members, **sizes, bugs=bugs)

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.agreement import Agreement, questions
-from kubeproof.conformance.nodes.catalogue import node_of
+from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, node_of, options_of
 from kubeproof.conformance.nodes.child import Child
-from kubeproof.conformance.nodes.options import Options, every_option
+from kubeproof.conformance.nodes.models import raft_nodes
+from kubeproof.conformance.nodes.observable import Pairs
+from kubeproof.conformance.nodes.options import every_option, refuse
 from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.ways import Ways, begun, beyond
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -25,6 +28,7 @@ from kubeproof.conformance.systems.raft.model.setup import Setup
 KIND = "comparison"
 AGREEMENT = "agreement"
 """The property: both take the same step for each event in each state."""
+NOTHING_HAPPENS = "expected a scenario in which something happens, so that there is something to compare"
 OTHERS_MAX = 99
 """Differences in the same fields that are reported besides the first: each contains two whole states."""
 
@@ -39,38 +43,75 @@ def compare(
 ) -> Result:
     """Compare all local steps that a scenario reaches."""
     begun_s = time.perf_counter()
-    setup = setup_of(name, settings)
+    setup, own = _loaded(name, settings)
     model = replace(model_of(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
-    agreement = Agreement(begun(setup), program(node, setup, every_option(setup)))
+    agreement = Agreement(begun(setup), program(node, setup, every_option(setup), own))
     verdict, message = Verdict.HOLDS, ""
     try:
         with agreement.child:
             exploration.run()
             agreement.run(questions(exploration, agreement.members), limits)
-        if not agreement.asked:
-            raise InvalidInput(
-                name, None, "expected a scenario in which something happens, so that there is something to compare"
-            )
+        if not agreement.asked and not agreement.differences:
+            raise InvalidInput(name, None, NOTHING_HAPPENS)
         states = exploration.statistics.distinct
         message = f"equal on all {agreement.asked:,} local transitions reachable in {states:,} global states"
     except LimitReached as limit:
         verdict, message = Verdict.UNKNOWN, f"{limit} after {agreement.asked:,} local transitions"
     found = agreement.differences
     if found:
-        message = (
-            f"{len(found):,} of {agreement.asked:,} local transitions differ; {agreement.behind:,} behind them were not compared"
-        )
         verdict = Verdict.VIOLATED
+        message = f"{_differ(found, agreement.asked)}; {agreement.behind:,} behind them were not compared"
     figures = {"states": exploration.statistics.distinct, "local_transitions": agreement.asked}
     return _result(name, node, verdict, message, begun_s, figures, found)
+
+
+def compare_observable(
+    name: str, settings: Iterable[str], node: str, limits: Limits, progress: Callable[[Exploration], object] | None = None
+) -> Result:
+    """Compare only the envelopes of messages and the public state, in all local steps that a scenario reaches."""
+    begun_s = time.perf_counter()
+    setup, own = _loaded(name, settings)
+    setup = replace(setup, symmetry=False, recovery=False)
+    refuse(setup, raft_nodes.NOT_HERE, "only messages between members can be observed")
+    theirs = raft_nodes.node_for(node, setup, (), own)
+    pairs = Pairs(raft_nodes.node_for(REFERENCE, setup, setup.bugs, {}), theirs)
+    verdict, message, states = Verdict.HOLDS, "", 0
+    with theirs if isinstance(theirs, Child) else nullcontext():
+        found = [each for each in map(pairs.initial_difference, setup.ids) if each is not None]
+        if not found:
+            model = replace(raft_nodes.cluster_of(pairs, setup), always=(), sometimes=())
+            # The pairs note their differences in this process, so it takes all steps.
+            exploration = Exploration(model, limits, threads=1, progress=progress)
+            try:
+                exploration.run()
+            except LimitReached as limit:
+                verdict, message = Verdict.UNKNOWN, f"{limit} after {len(pairs.compared):,} local transitions"
+            found, states = pairs.differences(), exploration.statistics.distinct
+    asked = len(pairs.compared)
+    if found:
+        verdict, message = Verdict.VIOLATED, f"{_differ(found, asked)}; nothing behind them was compared"
+    elif verdict is Verdict.HOLDS:
+        if states == 1:
+            raise InvalidInput(name, None, NOTHING_HAPPENS)
+        message = f"equal in messages and public state on all {asked:,} local transitions reachable in {states:,} global states"
+    return _result(name, node, verdict, message, begun_s, {"states": states, "local_transitions": asked}, found)
+
+
+def _differ(found: Sequence[Difference], asked: int) -> str:
+    """Say how many first states and local transitions differ."""
+    first = sum(each.state is None for each in found)
+    states = [f"the first states of {first} members differ" if first > 1 else "the first state of a member differs"]
+    steps = [f"{len(found) - first:,} of {asked:,} local transitions differ"]
+    return ", and ".join((states if first else []) + (steps if len(found) > first else []))
 
 
 def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
     begun_s = time.perf_counter()
-    setup = beyond(setup_of(name, settings))
-    ways = Ways(setup, program(node, setup, {**every_option(setup), "keeps_states": False}))
+    bounded, own = _loaded(name, settings)
+    setup = beyond(bounded)
+    ways = Ways(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, own))
     verdict, message, found = Verdict.UNKNOWN, f"equal on {steps:,} random steps, which proves nothing", None
     try:
         found = ways.run(steps, seed, limits)
@@ -82,20 +123,21 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     return _result(name, node, verdict, message, begun_s, {"walked": ways.taken, "seed": seed}, [] if found is None else [found])
 
 
-def setup_of(name: str, settings: Iterable[str]) -> Setup:
-    """Return the setup of a scenario. InvalidInput if it is a scenario of another system."""
+def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
+    """Return the setup of a scenario, and the options of its node. InvalidInput if it is a scenario of another system."""
     scenario = load(name, settings)
     if scenario.system != "raft":
         raise InvalidInput(name, None, f"expected a scenario of the system raft, got one of {scenario.system}")
     sizes: dict[str, Any] = {**scenario.size, **scenario.options}
-    return Setup(**sizes, bugs=scenario.bugs)
+    return Setup(**sizes, bugs=scenario.bugs), scenario.node_options
 
 
-def program(node: str, setup: Setup, options: Options) -> Child:
-    """Return the program to compare. InvalidInput if the node is no program."""
-    child = node_of(node, setup.members, options)
+def program(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:
+    """Return the program to compare. InvalidInput if the node is no program, or lacks the reference's options."""
+    child = node_of(node, setup.members, options, own) if options.keys() <= options_of(node).keys() else None
     if not isinstance(child, Child):
-        raise InvalidInput("node", None, f"expected a program that returns its state as the reference does, got {node}")
+        expected = "a program that returns its state as the reference does, and has its options"
+        raise InvalidInput("node", None, f"expected {expected}, got {node}; --observable compares any other node")
     return child
 
 

@@ -23,7 +23,7 @@ from kubeproof.conformance.explore.distributed.search import DistributedExplorat
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.nodes.catalogue import digests, is_program
+from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -179,11 +179,10 @@ def _checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
     """Open the checkpoint, which is valid for the same search of the same program only."""
     if how.checkpoint is None:
         return None
-    programs = () if scenario.node is None else digests(scenario.node)
     key = saving.key_of([*scenario.code(), *ENGINE.rglob("*.py")], *scenario.identity())
     return Checkpoint(
         how.checkpoint,
-        f"{key} {how.exact} {sorted(scenario.leaves_out)} {programs}{''.join(sorted(scenario.forbid))}",
+        f"{key} {how.exact} {sorted(scenario.leaves_out)} {''.join(sorted(scenario.forbid))}",
         how.checkpoint_every_s,
     )
 

@@ -41,6 +41,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     node: str | None = None
     leaves_out: list[str] = []
     forbid: list[str] | msgspec.UnsetType = msgspec.UNSET
+    node_options: dict[str, bool | int | str] | msgspec.UnsetType = msgspec.UNSET
 
 
 def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way) -> None:
@@ -48,6 +49,7 @@ def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Wa
     numbers = _numbers(model, way)
     options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
     options.forbid = scenario.forbid or msgspec.UNSET
+    options.node_options = scenario.node_options or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _events(model, way))
 
@@ -78,6 +80,7 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         node=node or options.node,
         leaves_out=options.leaves_out,
         forbid=options.forbid or [],
+        node_options=options.node_options or {},
     )
     return checked("options", scenario), options.way
 

@@ -11,7 +11,7 @@ import msgspec
 
 from kubeproof.conformance.catalogue import MAPS, MODELS, model_of, module_file
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.nodes.catalogue import NAMES, require_no_program
+from kubeproof.conformance.nodes.catalogue import NAMES, digests, require_no_program
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import similar, unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -24,6 +24,8 @@ SIZE_MAX = 64
 BYTES_MAX = 1 << 16
 """The limit of sizes in bytes, whose names end in `_bytes`."""
 FILE_BYTES_MAX = 1 << 20
+OF_NODE = "node."
+"""In `--set` and in a control, this prefix marks an option of the node."""
 
 
 class Pinned(msgspec.Struct, forbid_unknown_fields=True):
@@ -53,8 +55,9 @@ class Bug(msgspec.Struct, forbid_unknown_fields=True):
 class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """The system to explore. `size` and `options` are the arguments of its model; `--set` changes them.
 
-    If the system is a cluster of third-party nodes, `node` is their implementation. `leaves_out` names properties that are not
-    checked. All local steps must be steps of the specifications in `refines`. The hazards in `forbid` count as violations.
+    If the system is a cluster of third-party nodes, `node` is their implementation, and `node_options` are its own options.
+    `leaves_out` names properties that are not checked. All local steps must be steps of the specifications in `refines`. The
+    hazards in `forbid` count as violations.
     """
 
     system: str
@@ -69,6 +72,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     bug: Bug | None = None
     refines: list[str] = []
     forbid: list[str] = []
+    node_options: dict[str, bool | int | str] = {}
 
     def pinned(self) -> int | None:
         """Return the number of states that is pinned for this size."""
@@ -86,7 +90,9 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     def model(self) -> Model:
         """Build the model at this size."""
-        others = {"bugs": self.bugs, "node": self.node, "leaves_out": self.leaves_out}
+        if self.node_options and self.node is None:
+            raise InvalidInput("node_options", None, "expected --node, whose options these are")
+        others = {"bugs": self.bugs, "node": self.node, "leaves_out": self.leaves_out, "node_options": self.node_options}
         model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
         return _forbidding(model, self.forbid) if self.forbid else model
 
@@ -95,14 +101,16 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         return [module_file(self.system)]
 
     def identity(self) -> tuple[object, ...]:
-        """Return everything that local steps depend on, except code."""
-        return self.system, self.size, self.options, self.bugs, self.node
+        """Return everything that local steps depend on, except code in Python."""
+        programs = () if self.node is None else digests(self.node)
+        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs
 
     def control(self) -> Scenario:
         """Return the same scenario without the bug."""
         assert self.bug is not None
-        options = {key: value for key, value in self.bug.control.items() if isinstance(value, bool | str)}
-        size = {key: value for key, value in self.bug.control.items() if not isinstance(value, bool | str)}
+        settings, of_node = _split(self.bug.control)
+        options = {key: value for key, value in settings.items() if isinstance(value, bool | str)}
+        size = {key: value for key, value in settings.items() if not isinstance(value, bool | str)}
         return msgspec.structs.replace(
             self,
             expected=Verdict.HOLDS,
@@ -112,9 +120,16 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             bugs=[],
             options=self.options | options,
             node=self.bug.node or self.node,
+            node_options=self.node_options | of_node,
             leaves_out=[],
             bug=None,
         )
+
+
+def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | int | str], dict[str, bool | int | str]]:
+    """Separate the sizes and options of a control from the options of its node."""
+    of_node = {key.removeprefix(OF_NODE): value for key, value in control.items() if key.startswith(OF_NODE)}
+    return {key: value for key, value in control.items() if not key.startswith(OF_NODE)}, of_node
 
 
 def _forbidding(model: Model, hazards: Sequence[str]) -> Model:
@@ -190,7 +205,8 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     options = {key: each.default for key, each in known.items() if type(each.default) in (bool, str)}
     choices = getattr(scenario.maker(), "choices", {})
     _require_known("size", scenario.size, sizes)
-    _require_known("options", scenario.options, options)
+    hint = "; the node's own options belong in node_options" if "node" in known else ""
+    _require_known("options", scenario.options, options, hint)
     for key, option in scenario.options.items():
         _require_fits(f"options.{key}", option, options[key], choices.get(key, ()))
     scenario.size, scenario.bugs = sizes | scenario.size, switches(scenario.bugs)
@@ -198,15 +214,19 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
         _require_known(f"distinct[{position}].size", each.size, sizes)
         each.size = scenario.size | each.size
     if scenario.bug is not None:
-        _require_known("bug.control", scenario.bug.control, {**options, **sizes})
-        for key, without in scenario.bug.control.items():
+        control = _split(scenario.bug.control)[0] if "node" in known else scenario.bug.control
+        _require_known("bug.control", control, {**options, **sizes})
+        for key, without in control.items():
             _require_fits(f"bug.control.{key}", without, {**options, **sizes}[key], choices.get(key, ()))
         _require_known("bug.refused_by", scenario.bug.refused_by, MAPS)
     for position, spec in enumerate(scenario.refines):
         if spec not in MAPS:
             raise InvalidInput(f"refines[{position}]", None, unknown_value(spec, MAPS))
     for setting in settings:
-        _set(scenario, setting, options, choices)
+        if setting.startswith(OF_NODE):
+            _set_of_node(scenario, setting)
+        else:
+            _set(scenario, setting, options, choices)
     own_limits = getattr(scenario.maker(), "sizes_max", {})
     for key, value in scenario.size.items() if type(scenario) is Scenario else ():
         most = own_limits.get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
@@ -215,6 +235,8 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", scenario.leaves_out)):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
+    if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node
+        raise InvalidInput("node_options", None, f"expected none for the system {scenario.system}")
     if "node" in known and scenario.node is None:
         raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a program of your own")
     return scenario
@@ -240,10 +262,10 @@ def _path(name: str) -> Path:
     return next((path for path in ships if path.exists()), None) or FOLDER / BUGS / f"{bug_named(name)}.yaml"
 
 
-def _require_known(field: str, given: Iterable[str], known: Iterable[str]) -> None:
+def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint: str = "") -> None:
     for key in given:
         if key not in known:
-            raise InvalidInput(f"{field}.{key}", None, unknown_key(key, known))
+            raise InvalidInput(f"{field}.{key}", None, unknown_key(key, known) + hint)
 
 
 def _require_fits(field: str, value: object, default: object, choices: Sequence[str]) -> None:
@@ -259,7 +281,8 @@ def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], choic
     """Change a size or an option. Counts are pinned for the options in the file."""
     key, equals, value = text.partition("=")
     if equals and key not in {**scenario.size, **options}:
-        raise InvalidInput("--set", None, f"{key}: {unknown_key(key, [*scenario.size, *options])}")
+        hint = f"; an option of the node is {OF_NODE}{key}" if scenario.node else ""
+        raise InvalidInput("--set", None, f"{key}: {unknown_key(key, [*scenario.size, *options])}{hint}")
     if equals and isinstance(options.get(key), str):
         _require_fits(f"--set {key}", value, options[key], choices.get(key, ()))
         if scenario.options.get(key, options[key]) != value:
@@ -274,6 +297,18 @@ def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], choic
     else:
         expected = "true or false" if key in options else "a number"
         raise InvalidInput("--set", None, f"expected KEY=VALUE with {expected}, got {text!r}")
+
+
+def _set_of_node(scenario: Scenario, text: str) -> None:
+    """Change an option of the node, which checks its name and type when it starts."""
+    key, equals, word = text.removeprefix(OF_NODE).partition("=")
+    if not (key and equals):
+        raise InvalidInput("--set", None, f"expected {OF_NODE}KEY=VALUE, got {text!r}")
+    is_number = word.isascii() and word.isdigit() and len(word) < 19
+    value = int(word) if is_number else {"true": True, "false": False}.get(word, word)
+    if scenario.node_options.get(key) != value:
+        scenario.distinct = []
+    scenario.node_options = scenario.node_options | {key: value}
 
 
 def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:

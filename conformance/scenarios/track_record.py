@@ -14,7 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.scenarios.scenario import BUGS, Scenario, bug_named, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, bug_named, load, shipped
 
 
 def load_bugs() -> dict[str, Scenario]:
@@ -42,8 +42,11 @@ def cause(scenario: Scenario) -> str:
     """Return the cause of the bug: the bugs that are on, or the options and sizes that differ from the control."""
     control = {} if scenario.bug is None else scenario.bug.control
     node = [] if scenario.node is None else [scenario.node]
-    given = {**scenario.size, **scenario.options}
-    made_by = {name: str(not value).lower() if isinstance(value, bool) else given[name] for name, value in control.items()}
+    given = {**scenario.size, **scenario.options, **{OF_NODE + name: value for name, value in scenario.node_options.items()}}
+    made_by = {
+        name: str(not value).lower() if isinstance(value, bool) else given.get(name, "its default")
+        for name, value in control.items()
+    }
     return ", ".join([*scenario.bugs, *node, *(f"{name}={value}" for name, value in made_by.items())])
 
 

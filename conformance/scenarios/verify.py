@@ -25,7 +25,8 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import shipped
+from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.track_record import left_out
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 from kubeproof.conformance.workers.executor import Executor
@@ -35,6 +36,8 @@ from kubeproof.models.catalogue import NAMES
 PACKAGE = Path(__file__).parents[2]
 REAL = PACKAGE / "traces/real"
 """It has a folder of recordings for each real component."""
+OF_NODES = ("hashicorp-raft-restart", "tikv-raft-restart")
+"""Small scenarios of the nodes that need a compiler. They are explored where these are built."""
 SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
     "cluster, all faults": ("cluster", {"nodes": 5, "faults": ["all"]}),
     "cluster, stale caches": (
@@ -76,7 +79,18 @@ def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None =
     yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
     yield "recordings of real components", real_recordings(REAL, limits, executor)
     yield "explorations", explored_scenarios(limits, executor)
+    if nodes := [name for name in OF_NODES if left_out(load(name)) is None]:
+        yield "nodes of other libraries", map(Ahead("exploration", _explored_scenario, nodes, limits, executor), nodes)
     yield "simulations", simulations(seeds, limits, executor)
+
+
+def skipped() -> str | None:
+    """Say in one line which parts are not checked, since their nodes are not built; None if there are none."""
+    missing = {name: str(scenario.node) for name in OF_NODES if left_out(scenario := load(name))}
+    if not missing:
+        return None
+    command = f"kubeproof adapters {' '.join(missing.values())}"
+    return f"skipped, and not counted: {', '.join(missing)} (`{command}` builds the nodes)"
 
 
 def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:

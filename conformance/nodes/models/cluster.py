@@ -6,7 +6,8 @@ from collections.abc import Collection
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import answers_as_reference, node_of
+from kubeproof.conformance.nodes.catalogue import Options, answers_as_reference, is_program, node_of
+from kubeproof.conformance.nodes.models import raft_nodes
 from kubeproof.conformance.nodes.options import options_to_explore
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -28,13 +29,15 @@ def model(
     batch_bytes: int = 0,
     *,
     leaves_out: Collection[str] = (),
+    bugs: Collection[str] = (),
+    node_options: Options | None = None,
     recovery: bool = False,
     symmetry: bool = False,
 ) -> Model:
     """Build a cluster; see nodes/cluster.py. Heartbeats are unlimited if `heartbeats` is 0, and with `recovery`.
 
     Without heartbeats no leader can commit. `command_bytes` is the size of a client's command, `batch_bytes` that of a batch of
-    entries; 0 is the default of the implementation.
+    entries; 0 is the default of the implementation. `bugs` are options of the node that are set to true.
     """
     endless = recovery or not heartbeats
     options = {name: size for name, size in (("command_bytes", command_bytes), ("batch_bytes", batch_bytes)) if size}
@@ -44,7 +47,7 @@ def model(
         )
         options |= options_to_explore(setup)
     return cluster.model(
-        node_of(node, members, options),
+        node_of(node, members, options | dict.fromkeys(bugs, True), node_options),
         members,
         terms,
         {
@@ -59,6 +62,8 @@ def model(
         capacity=capacity,
         messages=messages,
         leaves_out=leaves_out,
+        # This system has no budgets for transfers, changes and compactions. The nodes that ship always offer them.
+        costs=cluster.COSTS if is_program(node) else raft_nodes.COSTS,
         recovery=recovery,
         symmetry=symmetry,
     )

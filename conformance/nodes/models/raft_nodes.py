@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import wraps
 from typing import ParamSpec
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import answers_as_reference, node_of
+from kubeproof.conformance.nodes.catalogue import Options, answers_as_reference, node_of
+from kubeproof.conformance.nodes.child import Child
+from kubeproof.conformance.nodes.node import Node
 from kubeproof.conformance.nodes.options import changed_options, options_to_explore, refuse
+from kubeproof.conformance.nodes.programs import PROGRAMS
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 P = ParamSpec("P")
 
-COSTS = {**cluster.COSTS, TRANSFER: "transfers", CHANGE: "changes", COMPACT: "compactions"}
+FURTHER_COSTS = {TRANSFER: "transfers", CHANGE: "changes", COMPACT: "compactions"}
+COSTS = cluster.COSTS | FURTHER_COSTS
 NOT_HERE = ("stops", "partitions", "reads", "read_retries", "client", "symmetry", "recovery")
 """Settings that clusters of nodes do not support."""
 NOT_STORED_YET = ("term_never_falls", "votes_once")
@@ -25,30 +29,50 @@ NOT_STORED_YET = ("term_never_falls", "votes_once")
 
 @dataclass(frozen=True, slots=True)
 class NodesSetup(Setup):
-    """A setup of Raft, and the implementation of its nodes. Its `bugs` are options of the node."""
+    """A setup of Raft, and the implementation of its nodes. Its `bugs` are options of the node that are set to true."""
 
     node: str = ""
     leaves_out: Collection[str] = ()
+    node_options: Options = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        # Only the node knows the names of its bugs, so only the sizes are checked here.
+        Setup(self.members, learners=self.learners, spares=self.spares)
 
 
 def model_of(setup: NodesSetup) -> Model:
     """Build the model of a setup. InvalidInput for settings that only the model of the reference supports."""
     refuse(setup, NOT_HERE, "clusters of nodes do not have it")
-    options = options_to_explore(setup) if answers_as_reference(setup.node) else changed_options(setup)
+    node = node_for(setup.node, setup, setup.bugs, setup.node_options)
+    return cluster_of(node, setup, setup.leaves_out)
+
+
+def node_for(name: str, setup: Setup, bugs: Collection[str], own: Options) -> Node:
+    """Create the nodes of an implementation with the settings of a setup, with these bugs, and with their own options."""
+    options = options_to_explore(setup) if answers_as_reference(name) else changed_options(setup)
+    node = node_of(name, setup.members, {**options, **dict.fromkeys(bugs, True)}, own)
+    if name in PROGRAMS and isinstance(node, Child):
+        lacking = [budget for event, budget in FURTHER_COSTS.items() if event not in node.greeting.events]
+        refuse(setup, lacking, f"{name} has no such event")
+    return node
+
+
+def cluster_of(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Model:
+    """Build a cluster of these nodes within the bounds of a setup."""
     return cluster.model(
-        node_of(setup.node, setup.members, {**options, **dict.fromkeys(setup.bugs, True)}),
+        node,
         setup.members,
         setup.terms,
         {
             "proposals": setup.proposals,
             "restarts": setup.crashes,
             "heartbeats": None if setup.endless_heartbeats else setup.heartbeats,
-            **{name: getattr(setup, name) for name in ("transfers", "changes", "compactions")},
+            **{name: getattr(setup, name) for name in FURTHER_COSTS.values()},
             "drops": None if setup.lossy else setup.drops,
             "duplicates": setup.duplicates,
         },
         messages=setup.messages,
-        leaves_out=(*setup.leaves_out, *(NOT_STORED_YET if setup.asynchronous else ())),
+        leaves_out=(*leaves_out, *(NOT_STORED_YET if setup.asynchronous else ())),
         costs=COSTS,
     )
 

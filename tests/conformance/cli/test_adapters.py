@@ -28,7 +28,8 @@ def test_without_names_the_others_are_not_held_up(tmp_path: Path) -> None:
     done = adapters(PIP_NO_INDEX="1", PATH="", XDG_CACHE_HOME=str(tmp_path))
     lines = dict(line.split(maxsplit=1) for line in done.stdout.splitlines())
     assert done.returncode == 0
-    assert lines["etcd-raft"] == "left out: Go 1.26 is not installed (https://go.dev)"
+    assert lines["tikv-raft"] == "left out: Rust is not installed (https://rustup.rs)"
+    assert lines["etcd-raft"] == lines["hashicorp-raft"] == "left out: Go 1.26 is not installed (https://go.dev)"
     assert lines["raftos-0.2.6"] == lines["pysyncobj-0.3.8"] == "was installed already"
     assert lines["pysyncobj-0.3.17"].startswith("left out: No matching distribution")
 

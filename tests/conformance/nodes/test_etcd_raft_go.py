@@ -129,12 +129,8 @@ def test_a_state_that_keeps_no_copies_is_not_restored() -> None:
 
 
 def test_who_has_not_built_it_is_told_how(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    etcd_raft_go.built.cache_clear()
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    try:
-        with pytest.raises(InvalidInput, match=r"etcd-raft is not built.*kubeproof adapters"):
-            node_of(NODE, 3, {})
-        monkeypatch.setenv("PATH", "")
-        assert "install Go 1.26" in str(etcd_raft_go.why_not_built())
-    finally:
-        etcd_raft_go.built.cache_clear()
+    with pytest.raises(InvalidInput, match=r"etcd-raft is not built.*kubeproof adapters"):
+        node_of(NODE, 3, {})
+    monkeypatch.setenv("PATH", "")
+    assert "install Go 1.26" in str(etcd_raft_go.why_not_built())

@@ -13,9 +13,12 @@ from msgspec import json
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.child import Child
+from kubeproof.conformance.nodes.options import every_option
 from kubeproof.conformance.nodes.process import Process
-from kubeproof.conformance.nodes.protocol import STORED, formatted, schema
+from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, STORED, Greeting, Situation, Stepped, encoded, formatted, schema
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.raft.model.member import _EFFECTS
+from kubeproof.conformance.systems.raft.model.setup import Setup
 from tests.conformance.nodes.programs import MENDED, MY_RAFT, cluster, edited
 
 pytestmark = pytest.mark.fast
@@ -39,6 +42,30 @@ def test_the_stored_schema_is_current() -> None:
     # Versions of msgspec write keys and alternatives in different orders.
     stored, current = (sorted(text.split()) for text in (STORED.read_bytes(), formatted()))
     assert stored == current, "store conformance.nodes.protocol.formatted() as node-v1.schema.json"
+
+
+def test_the_page_names_every_event_and_option() -> None:
+    page = PAGE.read_text()
+    assert [name for name in (*STANDARD_EVENTS, *_EFFECTS, *every_option(Setup())) if f"`{name}`" not in page] == []
+
+
+@pytest.mark.parametrize(
+    ("type_", "required", "optional"),
+    [
+        (Greeting, {"version": 1, "name": "x"}, "options events"),
+        (Stepped, {}, "sends between panic"),
+        (
+            Situation,
+            {"role": "leader", "term": 1, "log": [{"index": 0, "term": 0}], "commit_index": 0},
+            "voted_for leader progress events state",
+        ),
+    ],
+)
+def test_null_is_the_same_as_nothing(type_: type, required: dict[str, Any], optional: str) -> None:
+    with_null = required | dict.fromkeys(optional.split())
+    assert ANSWER.is_valid(with_null)
+    one, other = [json.decode(encoded(each), type=type_) for each in (with_null, required)]
+    assert (one, encoded(one)) == (other, encoded(other))
 
 
 def test_it_is_a_schema() -> None:

@@ -138,3 +138,10 @@ def test_bugs_are_the_references_alone(tmp_path: Path) -> None:
     path.write_text("system: raft\nsize: {terms: 1, crashes: 1, messages: 2}\nfaults: [vote_not_stored]\nexpected: violated\n")
     result = compare(str(path), [], NODE, Limits())
     assert result.verdict is Verdict.VIOLATED
+
+
+def test_a_difference_in_the_first_state_is_shown() -> None:
+    result = compare("raft-elections", ["members=2", "terms=1", "node.elected=true"], NODE, Limits())
+    assert (result.verdict, result.details["local_transitions"]) == (Verdict.VIOLATED, 0)
+    assert result.message.startswith("the first states of 2 members differ; ")
+    assert all("term" in cause["fields"] for cause in differences_of(result))

@@ -21,12 +21,12 @@ for line in sys.stdin:
     call = json.loads(line)
     reply = {}
     if call["call"] == "hello":
-        reply = {"version": 1, "name": "alone", "options": {"hard_state_not_stored": False}}
+        reply = {"version": 1, "name": "alone", "options": {"hard_state_not_stored": False, "forgets": False, "pause": 0}}
     elif call["call"] == "init":
-        forgets = call["options"].get("hard_state_not_stored", False)
+        forgets = call["options"].get("hard_state_not_stored") or call["options"].get("forgets")
         node = {"role": "follower", "term": 0, "log": [{"index": 0, "term": 0}], "commit_index": 0}
     elif call["call"] == "step":
-        reply = {"sends": []}
+        reply = {"sends": None}
         match call["event"]["name"]:
             case "campaign":
                 node = node | {"role": "leader", "term": node["term"] + 1}
@@ -40,7 +40,7 @@ for line in sys.stdin:
         reply = node | {"voted_for": node["term"] and 1, "events": [{"name": name} for name in events], "state": {}}
     print(json.dumps(reply), flush=True)
 """
-"""A cluster of one, which commits at heartbeats. With the option `hard_state_not_stored` a proposal resets the commit index."""
+"""A cluster of one, which commits at heartbeats. With either of its switches, a proposal resets the commit index."""
 
 OWN = "size: {%s: 1, terms: 1, proposals: 2, heartbeats: 2, messages: 1}\nexpected: holds\n"
 CLUSTER = "system: cluster\n" + OWN % "members"
@@ -83,16 +83,49 @@ def test_pinned_counts_of_a_file_count(tmp_path: Path, node: str) -> None:
     ("text", "problem"),
     [
         (CLUSTER + "refines: [raft]\n", ":4: refines: expected none with --node"),
-        (CLUSTER + "bugs: [hard_state_not_stored]\n", ":4: bugs: expected none for the system cluster"),
+        (CLUSTER + "bugs: [unheard_of]\n", "expected one of them, got unheard_of"),
+        (CLUSTER + "options: {forgets: true}\n", ":4: options.forgets: .* the node's own options belong in node_options"),
+        (CLUSTER + "node_options: {forget: true}\n", "node_options.forget: .*forgets"),
+        (CLUSTER + "node_options: {forgets: 1}\n", "node_options.forgets: expected true or false, got 1"),
+        (CLUSTER + "node_options: {pause: -1}\n", "node_options.pause: expected a number from 0, got -1"),
+        (CLUSTER + "node_options: {pause: [1]}\n", ":4: node_options"),
         (CLUSTER + "leaves_out: [no_panics]\n", "no_panics"),
         (RAFT.replace("hard_state", "vote"), "expected one of them, got vote_not_stored"),
         ("system: register\nexpected: holds\n", "node: expected none for the system register"),
     ],
 )
 def test_what_cannot_apply_to_a_node_is_rejected_by_name(tmp_path: Path, node: str, text: str, problem: str) -> None:
-    with pytest.raises(InvalidInput) as rejected:
+    with pytest.raises(InvalidInput, match=problem):
         explore(written(tmp_path, text), (), Limits(), How(node=node))
-    assert problem in str(rejected.value)
+
+
+@pytest.mark.parametrize(
+    ("text", "settings"),
+    [
+        (CLUSTER + "node_options: {forgets: true}\n", ()),
+        (CLUSTER + "bugs: [forgets]\n", ()),
+        (RAFT.replace("hard_state_not_stored", "forgets"), ()),
+        ("system: raft\n" + OWN % "members" + "node_options: {forgets: false, pause: 3}\n", ("node.forgets=true",)),
+    ],
+)
+def test_a_scenario_sets_options_that_only_the_node_has(tmp_path: Path, node: str, text: str, settings: tuple[str, ...]) -> None:
+    found = explore(written(tmp_path, text), settings, Limits(), How(node=node))
+    assert (found.verdict, found.property) == (Verdict.VIOLATED, "commit_index_never_falls")
+    assert replay(str(found.details["counterexample"]), Limits(), node).verdict is Verdict.HOLDS
+    assert explore(written(tmp_path, text), ("node.forgets=false",), Limits(), How(node=node)).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("name", "setting", "problem"),
+    [
+        ("register", "node.forgets=true", "node_options: expected none for the system register"),
+        ("raft-elections", "node.forgets=true", "node_options: expected --node"),
+        ("raft-elections", "node.forgets", "expected node.KEY=VALUE"),
+    ],
+)
+def test_options_of_a_node_need_one(name: str, setting: str, problem: str) -> None:
+    with pytest.raises(InvalidInput, match=problem):
+        explore(name, (setting,), Limits())
 
 
 def test_counted_heartbeats_do_not_make_a_sound_node_stuck(tmp_path: Path, node: str) -> None:

@@ -22,7 +22,8 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.own_model import imported
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import BUGS, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
+from kubeproof.conformance.scenarios.track_record import left_out
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.plan import plan_from, varied_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
@@ -79,6 +80,8 @@ def counterexample(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callabl
 
 @pytest.mark.parametrize("name", [*OF_EACH_SYSTEM, *(pytest.param(name, marks=pytest.mark.slow) for name in OTHERS)])
 def test_counterexamples_happen_again(counterexample: Callable[[str], Path], name: str) -> None:
+    if name in OTHERS and (why := left_out(load(name))):
+        pytest.skip(why)
     path = counterexample(name)
     result = replay(str(path), Limits())
     assert result.verdict is Verdict.HOLDS, result.message

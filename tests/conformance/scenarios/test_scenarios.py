@@ -118,7 +118,8 @@ def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in shipped(group)}
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}
     # Most scripts are about controllers without a specification. Their rules are checked instead.
-    unrefined = {name for name, scenario in holding.items() if not scenario.refines and scenario.system != "scripted"}
+    # Specifications do not judge third-party nodes.
+    unrefined = {name for name, each in holding.items() if not (each.refines or each.system == "scripted" or each.node)}
     assert unrefined == set(NOT_REFINING)
     for scenario in holding.values():
         for spec in scenario.refines:

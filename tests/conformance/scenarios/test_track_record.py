@@ -126,6 +126,7 @@ NOT_REFUSED = {
     "store-checkpoint-lost": "leases live longer than checkpoints say, which no specification forbids",
     "store-put-cannot-be-applied": DIES,
     "store-unknown-sort-target": DIES,
+    "tikv-raft-pre-vote-rejected-in-term-zero": OTHERS,
     "watch-event-duplicated": "a response is a set of events, so none is in it twice",
     "watch-future-progress": "the client has got everything up to there, as it wants nothing",
     "watch-progress-silenced": LIVENESS,

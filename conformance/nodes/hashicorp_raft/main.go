@@ -1,0 +1,95 @@
+// Command hashicorp-raft is hashicorp/raft as a node of kubeproof: one call of the node protocol on each line of the input.
+//
+// The library has goroutines and timers, and no step function. In a bubble of testing/synctest its clock advances only
+// while all goroutines are blocked, so a step ends when they are, and a timeout is an event that lets the clock run.
+// Goroutines cannot be copied, so there is no `restore`: kubeproof repeats the steps.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"testing"
+	"testing/synctest"
+)
+
+type call struct {
+	Call          string
+	Node, Members int
+	Options       options
+	Event         *event
+	From          int
+	Message       message
+}
+
+func main() {
+	// Only one goroutine at a time has work, and waking other threads would take longer than that.
+	runtime.GOMAXPROCS(1)
+	if os.Getenv(workerVariable) == "" {
+		exit(supervise(os.Stdin, os.Stdout))
+	}
+	// A bubble needs a testing.T, and this is the only way to get one without `go test`.
+	testing.Main(nil, []testing.InternalTest{{Name: "node", F: serve}}, nil, nil)
+}
+
+func exit(err error) {
+	if err != nil && err != io.EOF {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// serve responds to calls until the input ends. Each `init` gets a new bubble, since years pass in one.
+func serve(t *testing.T) {
+	input, output := bufio.NewReader(os.Stdin), bufio.NewWriter(os.Stdout)
+	var next call
+	respond := func(response any) {
+		// The supervisor must know which call has panicked, so each response leaves at once.
+		if response != nil {
+			must(json.NewEncoder(output).Encode(response))
+			must(output.Flush())
+		}
+		line, err := input.ReadBytes('\n')
+		if err != nil {
+			exit(err)
+		}
+		next = call{Options: defaults}
+		must(json.Unmarshal(line, &next))
+	}
+	respond(nil)
+	for {
+		switch next.Call {
+		case "hello":
+			respond(map[string]any{"version": 1, "name": "hashicorp/raft 1.8.0", "options": defaults, "events": furtherEvents})
+		case "init":
+			synctest.Test(t, func(*testing.T) {
+				m := initial(next.Node, setup{next.Members, next.Options})
+				defer m.stop()
+				for respond(struct{}{}); next.Call == "step" || next.Call == "observe"; {
+					respond(m.respond(next))
+				}
+			})
+		default:
+			// kubeproof ignores the responses between a panic and the next `init`.
+			respond(struct{}{})
+		}
+	}
+}
+
+func (m *member) respond(c call) any {
+	if c.Call == "observe" {
+		return m.observe()
+	}
+	return map[string]any{"sends": m.step(c)}
+}
+
+// must ends the program after an error of its own, which is no panic of the library.
+func must(err error) {
+	if err != nil {
+		exit(err)
+	}
+}

@@ -1,0 +1,179 @@
+package main
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// The keys under which the library stores its vote (raft.go).
+var keyVoteTerm, keyVote = []byte("LastVoteTerm"), []byte("LastVoteCand")
+
+// member is a server with its disk, and what its goroutines keep in local variables.
+type member struct {
+	setup
+	id   int
+	disk *disk
+
+	raft      *raft.Raft
+	machine   *machine
+	transport *transport
+	// The requests whose responses can still have an effect, by receiver.
+	pending []*pending
+	// A candidate's kind of request, and the number of other members that have granted it.
+	round   string
+	granted int
+}
+
+// elections has for each setup the steps of each member, until member 1 is elected and its first entry committed everywhere.
+var elections = map[setup]map[int][]call{}
+
+// initial returns a member at its first start or, with `elected`, after the first election.
+func initial(id int, s setup) *member {
+	if s.Elected && elections[s] == nil {
+		elections[s] = elect(s)
+	}
+	m := bootstrapped(id, s)
+	for _, each := range elections[s][id] {
+		m.step(each)
+	}
+	return m
+}
+
+func elect(s setup) map[int][]call {
+	cluster, steps := map[int]*member{}, map[int][]call{}
+	for _, name := range []string{"campaign", "heartbeat"} {
+		for queue := []call{{Node: 1, Event: &event{Name: name}}}; len(queue) > 0; queue = queue[1:] {
+			next := queue[0]
+			// The clock is shared, so the others start only after the timeout of member 1 has passed.
+			if cluster[next.Node] == nil {
+				cluster[next.Node] = bootstrapped(next.Node, s)
+				defer cluster[next.Node].stop()
+			}
+			steps[next.Node] = append(steps[next.Node], next)
+			for _, sent := range cluster[next.Node].step(next) {
+				queue = append(queue, call{Node: sent.To, From: next.Node, Message: sent})
+			}
+		}
+	}
+	return steps
+}
+
+// bootstrapped starts a member for the first time. A spare has an empty disk, as a server that is about to join has.
+func bootstrapped(id int, s setup) *member {
+	d := &disk{log: logStore{entries: map[uint64]raft.Log{}, monotonic: s.MonotonicLog}, stable: raft.NewInmemStore()}
+	if id <= s.lastPresent() {
+		must(raft.BootstrapCluster(s.config(id), &d.log, d.stable, &d.snapshots, nil, s.membership()))
+	}
+	m := &member{setup: s, id: id, disk: d}
+	m.start()
+	return m
+}
+
+func (m *member) start() {
+	m.machine, m.pending = &machine{}, nil
+	m.transport = &transport{
+		id: m.id, received: make(chan raft.RPC), stopped: make(chan struct{}), prepares: make(chan struct{}),
+		lastLogIndex: func() uint64 { return m.private("lastLogIndex").Uint() },
+	}
+	var err error
+	m.raft, err = raft.NewRaft(m.config(m.id), m.machine, &m.disk.log, m.disk.stable, &m.disk.snapshots, m.transport)
+	must(err)
+	// A leader that steps down races with its goroutines that replicate. They win here, and send what they were about to.
+	m.raft.RegisterObserver(raft.NewObserver(nil, false, func(seen *raft.Observation) bool {
+		if _, isRole := seen.Data.(raft.RaftState); isRole {
+			time.Sleep(yieldToAll)
+		}
+		return false
+	}))
+	time.Sleep(stepTime)
+}
+
+// stop ends all goroutines. Between steps nothing is being written, so this is the same as a crash.
+func (m *member) stop() {
+	shutdown := m.raft.Shutdown()
+	close(m.transport.stopped)
+	must(shutdown.Error())
+	time.Sleep(stepTime)
+}
+
+// step takes an event or a message, and returns the messages that are sent.
+func (m *member) step(c call) (sends []message) {
+	var answered *pending
+	switch b := c.Message.Body; {
+	case c.Event != nil:
+		m.take(*c.Event)
+	case m.raft.State() == raft.Shutdown:
+	case b.Response != nil:
+		answered = m.deliver(c.From, b.request, *b.Response)
+	default:
+		responses := make(chan raft.RPCResponse, 1)
+		m.transport.received <- b.rpc(c.From, responses)
+		sends = append(sends, b.responded(c.From, (<-responses).Response))
+	}
+	time.Sleep(stepTime)
+	if m.backsOff() {
+		time.Sleep(backoffTime)
+	}
+	for _, p := range m.collect(answered) {
+		sends = append(sends, message{To: p.To, Type: p.Request.Type, Term: p.Request.Term, Body: body{request: p.Request}})
+	}
+	return sends
+}
+
+// deliver passes a response to the goroutine that waits for it, and returns the request. Without one, nothing happens.
+func (m *member) deliver(from int, q request, r response) *pending {
+	p := m.takePending(func(p *pending) bool { return p.To == from && reflect.DeepEqual(p.Request, q) })
+	if p != nil {
+		if q.asksForVote() && r.Success {
+			m.granted++
+		}
+		p.response <- r
+	}
+	return p
+}
+
+func (m *member) takePending(matches func(*pending) bool) *pending {
+	at := slices.IndexFunc(m.pending, matches)
+	if at < 0 {
+		return nil
+	}
+	p := m.pending[at]
+	m.pending = slices.Delete(m.pending, at, at+1)
+	return p
+}
+
+// collect returns the requests of a step, and forgets those whose responses the library would ignore.
+func (m *member) collect(answered *pending) []*pending {
+	byReceiver := func(a, b *pending) int { return cmp.Compare(a.To, b.To) }
+	sent, followers := m.transport.takeSent(), m.followers()
+	slices.SortStableFunc(sent, byReceiver)
+	for _, p := range sent {
+		if p.Request.asksForVote() {
+			m.pending, m.round, m.granted = nil, p.Request.Type, 0
+		} else if f, ok := followers[p.To]; ok && answered != nil && answered.To == p.To && f.next <= answered.UpTo {
+			p.UpTo = answered.UpTo // the same call of replicateTo goes on
+		}
+	}
+	m.pending = slices.DeleteFunc(append(m.pending, sent...), func(p *pending) bool {
+		if p.Request.asksForVote() {
+			return m.raft.State() != raft.Candidate
+		}
+		_, follows := followers[p.To]
+		return !follows
+	})
+	slices.SortFunc(m.pending, byReceiver)
+	return sent
+}
+
+func (m *member) backsOff() bool {
+	for _, f := range m.followers() {
+		if f.failures > 0 {
+			return true
+		}
+	}
+	return false
+}

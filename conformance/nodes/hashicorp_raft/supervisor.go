@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+)
+
+// workerVariable is set in the environment of the process that runs the library.
+const workerVariable = "KUBEPROOF_HASHICORP_WORKER"
+
+// supervise passes calls on to a worker process. A panic in one of the library's goroutines cannot be recovered and ends
+// that process; it becomes the response to the call, and another worker gets the remaining calls.
+func supervise(from io.Reader, to io.Writer) error {
+	input, output := bufio.NewReaderSize(from, 1<<16), bufio.NewWriter(to)
+	var current *worker
+	for {
+		var calls [][]byte
+		for len(calls) == 0 || input.Buffered() > 0 {
+			line, err := input.ReadBytes('\n')
+			if err != nil {
+				return err
+			}
+			calls = append(calls, line)
+		}
+		for len(calls) > 0 {
+			if current == nil {
+				current = startWorker()
+			}
+			calls = calls[current.exchange(calls, output):]
+			if len(calls) > 0 {
+				must(json.NewEncoder(output).Encode(map[string]string{"panic": current.panicMessage()}))
+				current, calls = nil, calls[1:]
+			}
+		}
+		must(output.Flush())
+	}
+}
+
+type worker struct {
+	process *exec.Cmd
+	input   io.Writer
+	output  *bufio.Reader
+	errors  bytes.Buffer
+}
+
+func startWorker() *worker {
+	program, err := os.Executable()
+	must(err)
+	w := &worker{process: exec.Command(program)}
+	w.process.Env, w.process.Stderr = append(os.Environ(), workerVariable+"=1"), &w.errors
+	w.input, err = w.process.StdinPipe()
+	must(err)
+	output, err := w.process.StdoutPipe()
+	must(err)
+	w.output = bufio.NewReader(output)
+	must(w.process.Start())
+	return w
+}
+
+// exchange copies the responses to these calls, and returns their number. It is lower if the worker has ended.
+func (w *worker) exchange(calls [][]byte, to io.Writer) int {
+	go w.input.Write(bytes.Join(calls, nil))
+	for responded := range calls {
+		line, err := w.output.ReadBytes('\n')
+		if err != nil || line[0] != '{' { // package testing prints a report before it passes a panic on
+			return responded
+		}
+		to.Write(line)
+	}
+	return len(calls)
+}
+
+// panicMessage returns the panic that has ended the worker. If it has ended in another way, so does this process.
+func (w *worker) panicMessage() string {
+	ended := w.process.Wait()
+	for line := range strings.Lines(w.errors.String()) {
+		if text, found := strings.CutPrefix(line, "panic: "); found {
+			text, _, _ = strings.Cut(text, " [recovered")
+			return strings.TrimSpace(text)
+		}
+	}
+	first, _, _ := strings.Cut(w.errors.String(), "\n")
+	exit(fmt.Errorf("the worker has ended (%v): %s", ended, first))
+	return ""
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// pending is a request whose goroutine waits for the response.
+type pending struct {
+	To      int     `json:"to"`
+	Request request `json:"request"`
+	// A leader repeats rejected requests until the follower has this index: the argument of replicateTo.
+	UpTo uint64 `json:"up_to,omitempty"`
+	// It is closed if the request fails.
+	response chan response
+}
+
+// transport collects the library's requests. Each of them blocks until a step delivers its response.
+type transport struct {
+	id       int
+	received chan raft.RPC
+	stopped  chan struct{}
+	// The library prepares a request or a response. Nobody needs to listen.
+	prepares     chan struct{}
+	lastLogIndex func() uint64
+
+	lock sync.Mutex
+	sent []*pending
+}
+
+var errFailed = errors.New("the request has failed")
+
+// takeSent returns the requests since it was last called.
+func (t *transport) takeSent() (sent []*pending) {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	sent, t.sent = t.sent, nil
+	return sent
+}
+
+func (t *transport) call(to raft.ServerID, q request) (response, error) {
+	p := &pending{To: numberOf(to), Request: q, response: make(chan response)}
+	if !q.asksForVote() {
+		p.UpTo = t.lastLogIndex()
+	}
+	t.lock.Lock()
+	t.sent = append(t.sent, p)
+	t.lock.Unlock()
+	select {
+	case r, ok := <-p.response:
+		if ok {
+			return r, nil
+		}
+	case <-t.stopped:
+	}
+	return response{}, errFailed
+}
+
+func (t *transport) RequestPreVote(
+	to raft.ServerID, _ raft.ServerAddress, q *raft.RequestPreVoteRequest, into *raft.RequestPreVoteResponse,
+) error {
+	r, err := t.call(to, request{Type: requestPreVote, Term: q.Term, Index: q.LastLogIndex, LogTerm: q.LastLogTerm})
+	into.Term, into.Granted = r.Term, r.Success
+	return err
+}
+
+func (t *transport) RequestVote(
+	to raft.ServerID, _ raft.ServerAddress, q *raft.RequestVoteRequest, into *raft.RequestVoteResponse,
+) error {
+	r, err := t.call(to, request{Type: requestVote, Term: q.Term, Index: q.LastLogIndex, LogTerm: q.LastLogTerm})
+	into.Term, into.Granted = r.Term, r.Success
+	return err
+}
+
+func (t *transport) AppendEntries(
+	to raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest, into *raft.AppendEntriesResponse,
+) error {
+	if q.PrevLogEntry == 0 && len(q.Entries) == 0 {
+		// The library's bare heartbeats only keep timeouts from passing. They are due only while one passes, and are lost.
+		<-t.stopped
+		return errFailed
+	}
+	sent := request{Type: appendEntries, Term: q.Term, Index: q.PrevLogEntry, LogTerm: q.PrevLogTerm, Commit: q.LeaderCommitIndex}
+	for _, log := range q.Entries {
+		sent.Entries = append(sent.Entries, entryOf(log))
+	}
+	r, err := t.call(to, sent)
+	into.Term, into.Success, into.LastLog, into.NoRetryBackoff = r.Term, r.Success, r.LastLog, r.NoRetryBackoff
+	return err
+}
+
+func (t *transport) InstallSnapshot(
+	to raft.ServerID, _ raft.ServerAddress, q *raft.InstallSnapshotRequest, into *raft.InstallSnapshotResponse, _ io.Reader,
+) error {
+	r, err := t.call(to, request{
+		Type: installSnapshot, Term: q.Term, Index: q.LastLogIndex, LogTerm: q.LastLogTerm,
+		Membership: words(raft.DecodeConfiguration(q.Configuration)), MembershipIndex: q.ConfigurationIndex,
+	})
+	into.Term, into.Success = r.Term, r.Success
+	return err
+}
+
+// EncodePeer is called just before a leader reads its commit index for a request. The main goroutine may be about to
+// raise that, and wins the race here.
+func (t *transport) EncodePeer(_ raft.ServerID, address raft.ServerAddress) []byte {
+	select {
+	case t.prepares <- struct{}{}:
+	default:
+	}
+	time.Sleep(yieldToMain)
+	return []byte(address)
+}
+
+func (t *transport) DecodePeer(address []byte) raft.ServerAddress { return raft.ServerAddress(address) }
+func (t *transport) LocalAddr() raft.ServerAddress                { return raft.ServerAddress(serverID(t.id)) }
+func (t *transport) Consumer() <-chan raft.RPC                    { return t.received }
+func (t *transport) SetHeartbeatHandler(func(raft.RPC))           {}
+
+func (t *transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
+
+func (t *transport) TimeoutNow(raft.ServerID, raft.ServerAddress, *raft.TimeoutNowRequest, *raft.TimeoutNowResponse) error {
+	return errors.ErrUnsupported
+}

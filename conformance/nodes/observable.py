@@ -1,0 +1,161 @@
+"""Compares any node with the reference by what can be observed: the envelopes of messages, and the public state.
+
+The two implementations run in pairs. A pair has a state of each, and its messages have a body of each, so neither needs to
+read the other's. Bodies are compared by their effects at the receiver. A cluster of pairs is explored like any other, so each
+difference is reached by a real run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.nodes import protocol
+from kubeproof.conformance.nodes.node import Answer, Event, Node, Observed, Panic, Sent, State
+from kubeproof.conformance.nodes.outcome import Cause, Died, Difference, Outcome, Reached, difference
+from kubeproof.conformance.nodes.words import decoded
+from kubeproof.impl.raft.types import MessageType
+
+
+class Pair(NamedTuple):
+    """A state or a message of the reference, and its counterpart."""
+
+    ours: Hashable
+    theirs: Hashable
+
+
+Result = Answer | Died | None
+"""None if the step is not enabled."""
+
+
+@dataclass
+class Pairs:
+    """A node that consists of the reference and another one. A step in which they differ is noted, and not taken."""
+
+    ours: Node
+    theirs: Node
+    compared: dict[Hashable, Difference | None] = field(default_factory=dict)
+    _histories: dict[tuple[int, State], tuple[Cause, ...]] = field(default_factory=dict)
+
+    @property
+    def name(self) -> str:
+        return f"{self.ours.name} and {self.theirs.name}"
+
+    def differences(self) -> list[Difference]:
+        """Return the differences in the steps that were compared."""
+        return [each for each in self.compared.values() if each is not None]
+
+    def initial_difference(self, number: int) -> Difference | None:
+        """Compare the first states of a member."""
+        ours, theirs = self.initial(number)
+        return difference(number, None, "init", *self._outcomes(number, Answer(ours), Answer(theirs)))
+
+    # ---- the interface of a node
+
+    def initial(self, number: int) -> Pair:
+        """Return the first states of both."""
+        return Pair(self.ours.initial(number), self.theirs.initial(number))
+
+    def events(self, number: int, state: State) -> Iterable[Event]:
+        """Return the reference's events, which are those that the scenario allows."""
+        return self.ours.events(number, _pair(state).ours)
+
+    def step(self, number: int, state: State, event: Event) -> Answer | None:
+        """Take an event in both."""
+        before = _pair(state)
+        ours = _result(lambda: self.ours.step(number, before.ours, event))
+        is_offered = event in self.theirs.events(number, before.theirs)
+        theirs = _result(lambda: self.theirs.step(number, before.theirs, event)) if is_offered else None
+        return self._both(number, before, event, system.Event(*event), ours, theirs)
+
+    def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:
+        """Deliver to each its own message."""
+        before, (our_message, their_message) = _pair(state), _pair(message.body)
+        assert isinstance(our_message, Sent)
+        assert isinstance(their_message, Sent)
+        ours = _result(lambda: self.ours.receive(number, before.ours, sender, our_message))
+        theirs = _result(lambda: self.theirs.receive(number, before.theirs, sender, their_message))
+        return self._both(number, before, message, system.Message(number - 1, decoded(str(our_message.body))), ours, theirs)
+
+    def observe(self, number: int, state: State) -> Observed:
+        """Return the reference's observation, which is that of both."""
+        return self.ours.observe(number, _pair(state).ours)
+
+    # ---- comparison
+
+    def _both(self, number: int, before: Pair, step: Hashable, cause: Cause, ours: Result, theirs: Result) -> Answer | None:
+        history = self._histories.get((number, before), ())
+        seen = _public(self.observe(number, before))
+        found = difference(number, seen, cause, *self._outcomes(number, ours, theirs), history)
+        self.compared[number, before, step] = found
+        if found is not None or ours is None:
+            return None
+        if isinstance(ours, Died):
+            raise Panic(ours.panic)
+        assert isinstance(theirs, Answer)
+        reached = Pair(ours.state, theirs.state)
+        if reached != before:
+            self._histories.setdefault((number, reached), (*history, cause))
+        sends = zip(_by_receiver(ours), _by_receiver(theirs), strict=True)
+        return Answer(reached, tuple([one._replace(body=Pair(one, other)) for one, other in sends]))
+
+    def _outcomes(self, number: int, ours: Result, theirs: Result) -> tuple[Outcome, Outcome]:
+        """Reduce two results to what is compared."""
+        if isinstance(ours, Died) and isinstance(theirs, Died):
+            return ours, ours  # each has its own words
+        one, other = _outcome(self.ours, number, ours), _outcome(self.theirs, number, theirs)
+        if isinstance(ours, Answer) and isinstance(theirs, Answer):
+            assert isinstance(one, Reached)
+            assert isinstance(other, Reached)
+            if any(each.next_index is None for each in self.theirs.observe(number, theirs.state).progress):
+                one = one._replace(told=_public(self.ours.observe(number, ours.state), has_next_index=False))
+            if len(one.sends) == len(other.sends):
+                other = other._replace(sends=tuple(map(_named_as, one.sends, other.sends)))
+        return one, other
+
+
+def _pair(value: object) -> Pair:
+    assert isinstance(value, Pair)
+    return value
+
+
+def _result(step: Callable[[], Answer | None]) -> Result:
+    try:
+        return step()
+    except Panic as panic:
+        return Died(str(panic))
+
+
+def _by_receiver(answer: Answer) -> list[Sent]:
+    """Return a step's messages. Only the order of those to the same receiver can be observed."""
+    return sorted(answer.sends, key=lambda message: message.to)
+
+
+def _outcome(node: Node, number: int, result: Result) -> Outcome:
+    if not isinstance(result, Answer):
+        return result
+    envelopes = [each._replace(body="null", term=each.term or None) for each in _by_receiver(result)]
+    return Reached(_public(node.observe(number, result.state)), tuple(envelopes))
+
+
+def _named_as(ours: Sent, theirs: Sent) -> Sent:
+    """Ignore the type of their message, unless it is one of the reference's names."""
+    return theirs if theirs.type in MessageType.__members__ else theirs._replace(type=ours.type)
+
+
+def _public(seen: Observed, *, has_next_index: bool = True) -> bytes:
+    """Encode an observation without the data of entries, which each implementation makes up by itself."""
+    progress = [protocol.Progress(node, match, next_ if has_next_index else None) for node, match, next_ in seen.progress]
+    return protocol.encoded(
+        protocol.Observation(
+            seen.role.value,
+            seen.term,
+            tuple([protocol.Entry(each.index, each.term) for each in seen.log]),
+            seen.commit_index,
+            seen.voted_for,
+            seen.leader,
+            tuple(sorted(progress, key=lambda each: each.node)),
+        )
+    )

@@ -1,0 +1,87 @@
+"""The node programs that ship as sources, and are built on the user's machine. Lock files pin their dependencies."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.nodes.installed import CannotBeInstalled, fresh_folder, run_installer
+from kubeproof.conformance.run.cache import cache_folder
+
+
+class Toolchain(NamedTuple):
+    """A compiler: its `name` for people, its `command`, the patterns of its `files`, and how it builds a program to a path."""
+
+    name: str
+    page: str
+    command: str
+    files: tuple[str, ...]
+    build: Callable[[Path, Path], None]
+
+
+def _go_build(sources: Path, program: Path) -> None:
+    run_installer(["go", "build", "-mod=readonly", "-o", str(program), "."], sources)
+
+
+def _cargo_build(sources: Path, program: Path) -> None:
+    # By default cargo writes beside the sources, which may be in a read-only installation.
+    target = Path(os.environ.get("CARGO_TARGET_DIR") or program.with_name("target")).absolute()
+    run_installer(["cargo", "build", "--quiet", "--locked", "--target-dir", str(target)], sources)
+    shutil.copy(target / "debug" / program.name, program)
+
+
+GO = Toolchain("Go 1.26", "https://go.dev", "go", ("*.go", "go.mod", "go.sum"), _go_build)
+RUST = Toolchain("Rust", "https://rustup.rs", "cargo", ("src/*.rs", "Cargo.toml", "Cargo.lock"), _cargo_build)
+
+
+@dataclass(frozen=True, slots=True)
+class Program:
+    """A program by the name that `--node` accepts, with the folder of its sources beside this file."""
+
+    name: str
+    folder: str
+    toolchain: Toolchain
+
+    @property
+    def sources(self) -> Path:
+        return Path(__file__).with_name(self.folder)
+
+    def built(self) -> Path:
+        """Return the path of the program for these sources, whether it is built or not."""
+        digest = sha256()
+        for path in sorted(path for pattern in self.toolchain.files for path in self.sources.glob(pattern)):
+            digest.update(path.read_bytes())
+        return cache_folder() / self.folder / digest.hexdigest()[:16] / self.name
+
+    def is_built(self) -> bool:
+        return self.built().is_file()
+
+    def why_not_built(self) -> str | None:
+        """Explain how to build the program; None if it is built."""
+        if self.is_built():
+            return None
+        adapters, toolchain = f"`kubeproof adapters {self.name}`", self.toolchain
+        if shutil.which(toolchain.command) is None:
+            return f"{self.name} is not built: install {toolchain.name} ({toolchain.page}), then run {adapters}"
+        return f"{self.name} is not built: {adapters} does that"
+
+    def build(self) -> None:
+        """Build the program, unless it is built. Raises CannotBeInstalled."""
+        if self.is_built():
+            return
+        if shutil.which(self.toolchain.command) is None:
+            raise CannotBeInstalled(f"{self.toolchain.name} is not installed ({self.toolchain.page})")
+        with fresh_folder(self.built().parent) as fresh:
+            self.toolchain.build(self.sources, fresh / self.name)
+            (fresh / self.name).replace(self.built())
+
+
+ETCD = Program("etcd-raft", "etcd_raft_go", GO)
+HASHICORP = Program("hashicorp-raft", "hashicorp_raft", GO)
+TIKV = Program("tikv-raft", "tikv_raft", RUST)
+PROGRAMS = {each.name: each for each in (ETCD, HASHICORP, TIKV)}

@@ -1,0 +1,159 @@
+//! The events that a member offers, and their effects. Ticks are replaced by what they cause.
+
+use raft::eraftpb::{
+    ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, Message,
+    MessageType,
+};
+use raft::{ProgressState, SnapshotStatus, StateRole, INVALID_ID};
+use serde_json::{json, Value};
+
+use crate::member::Member;
+use crate::setup::ELECTION_TICK;
+use crate::{observation, wire};
+
+/// The events besides the standard ones.
+pub const FURTHER: [&str; 7] = [
+    "change_membership",
+    "compact",
+    "election_timeout",
+    "lease_ends",
+    "report_snapshot",
+    "transfer_leader",
+    "write",
+];
+
+pub fn offered(member: &Member) -> Vec<Value> {
+    let (setup, raft, disk) = (&member.setup, &member.node.raft, member.node.store());
+    let leads = raft.state == StateRole::Leader;
+    let forwards = setup.has("forward_proposals") && raft.leader_id != INVALID_ID;
+    // The library panics in a campaign before a received snapshot is durable.
+    let ticks = raft.raft_log.applied >= disk.compacted() || setup.has("ticks_during_snapshot");
+    let is_waiting = !leads && ticks && !is_in_lease(member);
+    let may_compact = leads || setup.has("followers_compact");
+    let plain = [
+        ("campaign", is_waiting && raft.promotable() && setup.may_campaign(raft.id)),
+        ("lease_ends", !leads && is_in_lease(member)),
+        ("heartbeat", leads),
+        ("election_timeout", leads && (raft.check_quorum || raft.lead_transferee.is_some())),
+        ("propose", leads || forwards),
+        ("compact", may_compact && disk.applied > disk.compacted()),
+        ("write", !member.writes.is_empty()),
+        ("restart", setup.may_crash(raft.id)),
+    ];
+    let mut events: Vec<Value> =
+        plain.iter().filter(|each| each.1).map(|(name, _)| json!({ "name": name })).collect();
+    let mut offer = |name: &str, argument: Value| {
+        events.push(json!({ "name": name, "argument": argument }));
+    };
+    if leads {
+        for change in changes(member) {
+            offer("change_membership", change.into());
+        }
+        for voter in wire::sorted(&disk.membership.voters) {
+            offer("transfer_leader", voter.into());
+        }
+        for (id, progress) in observation::peers(member) {
+            if setup.has("report_snapshots") && progress.state == ProgressState::Snapshot {
+                offer("report_snapshot", format!("{id} succeeded").into());
+                offer("report_snapshot", format!("{id} failed").into());
+            }
+        }
+    }
+    events
+}
+
+/// Whether a member ignores vote requests, as it has recently heard from a leader.
+pub fn is_in_lease(member: &Member) -> bool {
+    let raft = &member.node.raft;
+    raft.check_quorum && raft.leader_id != INVALID_ID && raft.election_elapsed < ELECTION_TICK
+}
+
+/// The membership changes that the options allow, except those that would change nothing.
+fn changes(member: &Member) -> Vec<String> {
+    let (setup, now) = (&member.setup, &member.node.store().membership);
+    if !now.voters_outgoing.is_empty() {
+        return setup.has("explicit").then(|| "leave".to_owned()).into_iter().collect();
+    }
+    let (last, spare) = (setup.last_voter(), setup.last_present() + 1);
+    let exists = |id| (1..=setup.members).contains(&id);
+    let votes = |id| now.voters.contains(&id);
+    let voter = |id| (exists(id) && !votes(id)).then(|| format!("v{id}"));
+    let learner = |id| (exists(id) && !now.learners.contains(&id)).then(|| format!("l{id}"));
+    let removal = |id| (votes(id) && now.voters.len() > 1).then(|| format!("r{id}"));
+    let menu = [
+        ("add", voter(spare)),
+        ("add_learner", learner(spare)),
+        ("promote", voter(last + 1)),
+        ("demote", learner(last)),
+        ("remove", removal(last)),
+        ("remove_two", removal(last - 1)),
+        ("remove_two", removal(last)),
+        ("remove_leader", removal(1)),
+        ("replace", voter(last + 1).filter(|_| votes(last)).map(|new| format!("r{last} {new}"))),
+    ];
+    let mut changes: Vec<String> =
+        menu.into_iter().filter(|each| setup.has(each.0)).filter_map(|each| each.1).collect();
+    changes.sort();
+    changes.dedup();
+    changes
+}
+
+/// Takes an event that is offered. The library may drop a request, which changes nothing.
+pub fn take(member: &mut Member, event: &Value) {
+    let (node, argument) = (&mut member.node, &event["argument"]);
+    match wire::text(&event["name"]) {
+        "campaign" => drop(node.campaign()),
+        "lease_ends" => node.raft.election_elapsed = ELECTION_TICK,
+        "heartbeat" => node.ping(),
+        "election_timeout" => {
+            // This is what `tick_heartbeat` does after an election timeout, without its heartbeat.
+            if node.raft.check_quorum {
+                let msg_type = MessageType::MsgCheckQuorum;
+                let _ = node.raft.step(Message { msg_type, ..Message::default() });
+            }
+            node.raft.abort_leader_transfer();
+        }
+        "propose" => drop(node.propose(Vec::new(), format!("p{}", node.raft.id).into_bytes())),
+        "compact" => node.mut_store().compact(),
+        "transfer_leader" => node.transfer_leader(wire::number(argument)),
+        "change_membership" => propose_change(member, wire::text(argument)),
+        "report_snapshot" => {
+            let (id, outcome) = wire::text(argument).split_once(' ').expect("two words");
+            let status = match outcome {
+                "failed" => SnapshotStatus::Failure,
+                _ => SnapshotStatus::Finish,
+            };
+            node.report_snapshot(id.parse().expect("a member"), status);
+        }
+        "write" => member.finish_write(),
+        "restart" => member.restart(),
+        other => panic!("the event {other} was not offered"),
+    }
+}
+
+/// Proposes `leave`, or changes such as `v4`, `l4` and `r3 v4`.
+fn propose_change(member: &mut Member, words: &str) {
+    let singles = words.split(' ').filter(|word| *word != "leave").map(|word| ConfChangeSingle {
+        change_type: match &word[..1] {
+            "v" => ConfChangeType::AddNode,
+            "l" => ConfChangeType::AddLearnerNode,
+            _ => ConfChangeType::RemoveNode,
+        },
+        node_id: word[1..].parse().expect("a member"),
+        ..ConfChangeSingle::default()
+    });
+    let mut change = ConfChangeV2 { changes: singles.collect(), ..ConfChangeV2::default() };
+    if change.changes.len() > 1 {
+        change.transition = match member.setup.has("explicit") {
+            true => ConfChangeTransition::Explicit,
+            false => ConfChangeTransition::Implicit,
+        };
+    }
+    let _ = match *change.changes.as_slice() {
+        [ConfChangeSingle { change_type, node_id, .. }] if !member.setup.has("as_v2") => {
+            let single = ConfChange { change_type, node_id, ..ConfChange::default() };
+            member.node.propose_conf_change(Vec::new(), single)
+        }
+        _ => member.node.propose_conf_change(Vec::new(), change),
+    };
+}

@@ -1,0 +1,73 @@
+//! tikv's raft as a node of kubeproof: one call of the node protocol on each line of the input.
+//!
+//! A `RawNode` cannot be copied, so there is no `restore`: kubeproof repeats the steps.
+
+mod disk;
+mod events;
+mod member;
+mod observation;
+mod setup;
+mod wire;
+
+use std::any::Any;
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::panic::{self, AssertUnwindSafe};
+
+use serde_json::{json, Value};
+
+use member::Member;
+use setup::Setup;
+
+fn main() -> io::Result<()> {
+    // A panic of the library is a response. The default hook would also print it.
+    panic::set_hook(Box::new(|_| {}));
+    let mut input = BufReader::new(io::stdin());
+    let mut output = BufWriter::new(io::stdout());
+    let mut member = None;
+    let mut line = String::new();
+    while input.read_line(&mut line)? > 0 {
+        let call: Value = serde_json::from_str(&line)?;
+        line.clear();
+        let response = panic::catch_unwind(AssertUnwindSafe(|| respond(&mut member, &call)))
+            .unwrap_or_else(|reason| {
+                member = None;
+                json!({ "panic": text_of(&*reason) })
+            });
+        writeln!(output, "{response}")?;
+        if input.buffer().is_empty() {
+            output.flush()?;
+        }
+    }
+    Ok(())
+}
+
+fn respond(member: &mut Option<Member>, call: &Value) -> Value {
+    match (call["call"].as_str(), member.as_mut()) {
+        (Some("hello"), _) => json!({
+            "version": 1,
+            "name": "tikv raft 0.7.0",
+            "options": setup::defaults(),
+            "events": events::FURTHER,
+        }),
+        (Some("init"), _) => {
+            let setup = Setup::new(wire::number(&call["members"]), &call["options"]);
+            *member = Some(Member::initial(wire::number(&call["node"]), setup));
+            json!({})
+        }
+        (Some("observe"), Some(member)) => observation::of(member),
+        (Some("step"), Some(member)) => {
+            match call.get("event") {
+                Some(event) => events::take(member, event),
+                None => member.receive(wire::message_of(&call["message"]["body"])),
+            }
+            json!({ "sends": member.settle().iter().map(wire::sent).collect::<Value>() })
+        }
+        // kubeproof ignores the responses between a panic and the next `init`.
+        _ => json!({}),
+    }
+}
+
+fn text_of(reason: &(dyn Any + Send)) -> &str {
+    let owned = reason.downcast_ref::<String>().map(String::as_str);
+    owned.or(reason.downcast_ref::<&str>().copied()).unwrap_or("a panic without a message")
+}

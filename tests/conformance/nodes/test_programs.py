@@ -1,0 +1,153 @@
+"""The nodes of tikv's raft and hashicorp/raft. Their tests are skipped until `kubeproof adapters` has built them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec import json
+
+from kubeproof.conformance.explore.plain import first_state
+from kubeproof.conformance.nodes import properties
+from kubeproof.conformance.nodes.catalogue import node_of
+from kubeproof.conformance.nodes.child import Child
+from kubeproof.conformance.nodes.node import Event, Panic, Role, Sent
+from kubeproof.conformance.nodes.programs import HASHICORP, PROGRAMS, TIKV, Program
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import Header
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.scenarios import recorded, track_record, verify
+from kubeproof.conformance.scenarios.compare import compare_observable
+from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.scenario import FULL, shipped
+
+DOCS = Path(__file__).parents[3] / "docs"
+STALE_ENTRIES = DOCS / "findings" / "hashicorp-raft-stale-entries.ndjson"
+PRIORITIES = "tikv-raft-pre-vote-rejected-in-term-zero"
+
+
+def needs(program: Program) -> pytest.MarkDecorator:
+    return pytest.mark.skipif(not program.is_built(), reason=str(program.why_not_built()))
+
+
+BOTH = [pytest.param(each.name, marks=needs(each)) for each in (HASHICORP, TIKV)]
+SCENARIOS = [
+    pytest.param(path.stem, marks=needs(program))
+    for program in (HASHICORP, TIKV)
+    for path in shipped(FULL)
+    if path.stem.startswith(program.name)
+]
+
+
+@pytest.fixture(autouse=True)
+def _evidence_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def child(name: str, **options: bool) -> Child:
+    node = node_of(name, 3, options)
+    assert isinstance(node, Child)
+    return node
+
+
+def test_what_is_not_built_is_named_and_not_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    assert verify.skipped() == (
+        "skipped, and not counted: hashicorp-raft-restart, tikv-raft-restart "
+        "(`kubeproof adapters hashicorp-raft tikv-raft` builds the nodes)"
+    )
+    assert "nodes of other libraries" not in [name for name, _ in verify.groups(1, Limits)]
+    assert "`kubeproof adapters tikv-raft`" in str(track_record.left_out(track_record.load_bugs()[PRIORITIES]))
+    with pytest.raises(InvalidInput, match="tikv-raft is not built"):
+        track_record.judge(PRIORITIES, Limits())
+
+
+@pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
+def test_all_sources_are_there(program: Program) -> None:
+    assert [pattern for pattern in program.toolchain.files if not any(program.sources.glob(pattern))] == []
+
+
+@pytest.mark.parametrize("name", BOTH)
+def test_the_manual_names_their_events_and_options(name: str) -> None:
+    pages = (DOCS / "node-protocol.md").read_text() + (DOCS / "exploring-nodes.md").read_text()
+    with child(name) as node:
+        assert [each for each in (*node.greeting.events, *node.greeting.options) if f"`{each}`" not in pages] == []
+
+
+@pytest.mark.parametrize("name", BOTH)
+def test_they_can_begin_with_a_leader(name: str) -> None:
+    with child(name, elected=True) as node:
+        seen = [node.observe(number, node.initial(number)) for number in (1, 2, 3)]
+    assert [each.role for each in seen] == [Role.LEADER, Role.FOLLOWER, Role.FOLLOWER]
+    assert {(each.leader, each.log, each.commit_index) for each in seen} == {(1, seen[0].log, seen[0].log[-1].index)}
+
+
+@needs(HASHICORP)
+def test_a_panic_in_a_goroutine_is_a_response() -> None:
+    """The entry leaves a gap, which the library finds when it applies the log."""
+    body = {"type": "AppendEntries", "term": 1, "index": 1, "log_term": 1, "entries": [{"index": 5, "term": 1}], "commit": 5}
+    with child(HASHICORP.name) as node:
+        first = node.initial(1)
+        with pytest.raises(Panic, match=r"^log not found$"):
+            node.receive(1, first, 2, Sent(1, "AppendEntries", json.encode(body).decode(), 1))
+        assert node.step(1, first, Event("campaign")) is not None
+
+
+@needs(HASHICORP)
+def test_a_budget_for_an_event_that_the_node_lacks_is_rejected() -> None:
+    with pytest.raises(InvalidInput, match="transfers: expected none: hashicorp-raft has no such event"):
+        explore("raft-elections", ["transfers=1"], Limits(), How(node=HASHICORP.name))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_scenarios_end_as_expected(name: str) -> None:
+    assert explore(name, (), Limits()).details["as_expected"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", BOTH)
+def test_a_planted_bug_is_found(name: str) -> None:
+    result = explore(f"{name}-restart", ["node.vote_not_stored=true"], Limits())
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "votes_once")
+
+
+@pytest.mark.slow
+@needs(TIKV)
+def test_a_response_before_the_write_is_found() -> None:
+    result = explore("tikv-raft-snapshots", ["node.sent_before_written=true"], Limits())
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "acknowledged_entries_kept")
+
+
+@pytest.mark.slow
+@needs(TIKV)
+def test_the_documented_bug_is_found_and_its_control_holds() -> None:
+    result = track_record.judge(PRIORITIES, Limits())
+    assert (result.verdict, result.details["steps"]) == (Verdict.HOLDS, 2)
+
+
+@pytest.mark.slow
+@needs(TIKV)
+def test_a_removed_leader_that_steps_down_does_not_panic() -> None:
+    assert explore("tikv-raft-removed-leader", ["step_down_on_removal=true"], Limits()).verdict is Verdict.HOLDS
+
+
+@pytest.mark.slow
+@needs(TIKV)
+def test_tikv_differs_from_etcd_in_two_ways() -> None:
+    differences: Any = compare_observable("raft-elections", [], TIKV.name, Limits()).details["differences"]
+    assert [(each["fields"], each["count"]) for each in differences] == [(["commit_index"], 36), (["sends"], 6)]
+
+
+@pytest.mark.slow
+@needs(HASHICORP)
+def test_a_stale_entry_is_committed_in_the_last_step_of_the_finding() -> None:
+    assert replay(str(STALE_ENTRIES), Limits()).verdict is Verdict.HOLDS
+    scenario, numbers = recorded.scenario_of(json.decode(STALE_ENTRIES.read_bytes().splitlines()[0], type=Header))
+    model = scenario.model()
+    cluster: Any = model.system
+    states = [first_state(model), *[state for _, state in recorded.take(model, numbers, Limits())]]
+    agree = [properties.state_machine_safety(*map(cluster.observe, state.locals[2:])) for state in states]
+    assert agree == [True] * 33 + [False]
