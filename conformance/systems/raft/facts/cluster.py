@@ -9,10 +9,17 @@ from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, Receive, Sto
 from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, Segment
-from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, ONE_CHANGE_AT_A_TIME
+from kubeproof.conformance.systems.raft.trace.properties import (
+    COMMIT_QUORUM,
+    ELECTION_QUORUM,
+    NO_PANIC,
+    ONE_CHANGE_AT_A_TIME,
+    READS_ARE_LINEARIZABLE,
+)
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
 
 RECEIVED_VOTES, RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgVoteResp"), (Receive, "MsgAppResp")
+_NEVER_SHOWN = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
 
 
 class Premature(Exception):
@@ -97,7 +104,7 @@ class FactCluster(PaperCluster):
 
     def not_judged(self) -> dict[str, str]:
         """Without a clock or messages, a majority is seen to exist, but not that it has existed in time."""
-        lacking = super().not_judged()
+        lacking = super().not_judged() | _NEVER_SHOWN
         if not self.has_real_order:
             by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
             unordered = (each.id for each, hook in by_messages.items() if hook not in self.hooks)

@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.raft.facts.cluster import FactCluster
 from kubeproof.conformance.systems.raft.facts.order import LINE_BITS, Failure, Order, line_of
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 from kubeproof.conformance.systems.raft.facts.sentences import fact_sentence
+from kubeproof.conformance.systems.raft.trace.guards import APPLIES_COMMITTED
 from kubeproof.conformance.systems.raft.trace.node import shown
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.violation import Violation
@@ -51,7 +52,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
             properties={**result.properties, error.property: Verdict.VIOLATED},
             not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
             violations=[formats.Violation(error.property, error.message, evidence, advice=_advice(cluster, error))],
-            details={**result.details, "line": None if merges else failure.number, "node": error.node},
+            details={**result.details, "line": None if merges else failure.number, "node": error.node, "reason": error.reason},
         )
     for node, number in cluster.expected.items():
         if node not in cluster.nodes:
@@ -64,4 +65,6 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
 def _advice(cluster: FactCluster, violation: Violation) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
         return "each write counts as durable once it is printed; if the library defers its writes, print `stored` too"
+    if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:
+        return "if the hook for commit may print after that for apply, leave it out"
     return ""

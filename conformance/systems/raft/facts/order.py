@@ -136,7 +136,7 @@ class Order:
                 continue
             cluster.line = line
             with suppress(Premature):
-                with suppress(Violation):
+                with suppress(Violation, CannotBeJudged):
                     steps.take(cluster, fact)
                 return Failure(line, fact, damage.out_of_order(premature.needs, later_line))
         return self._failure(line, fact, error)

@@ -126,15 +126,14 @@ def _options(cluster: FactCluster, node: FactServer) -> list[Membership]:
 
 
 def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Violation:
-    reign = cluster.reigns.get(node.term)
-    return safety.older_term_counted(node, index, (reign and reign.evidence(), node.last_commit()))
+    return safety.older_term_counted(node, index, (cluster.elected(node.term), node.last_commit()))
 
 
 def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]) -> Premature:
     def violation() -> Violation:
         members = options[0]
         others = (cluster.nodes[each] for each in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
-        shown = safety.acknowledgements(node) or [each.last_append() for each in others]
+        shown = safety.acknowledgements(node) or [*filter(None, (each.last_append() for each in others))]
         return safety.too_few_holders(node, members, log.last, holders, shown)
 
     needs = f"entry {log.last} on a majority"

@@ -251,7 +251,7 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
             if cluster.has_real_order and quorums.is_chosen(cluster, node, log):
                 raise CannotBeJudged(
                     f"index: expected a commit of entry {index} before node {node.id} applies it: "
-                    "the hook for commit probably prints too late, or the lines are out of order"
+                    "the hook for commit probably prints too late (it may be left out), or the lines are out of order"
                 )
             raise safety.applied_too_early(node, index, node.last_append())
         quorums.require_chosen(cluster, node, log)

@@ -47,9 +47,8 @@ def require_leader(cluster: PaperCluster, node: Server, message: Message) -> Non
     """Only the node that was elected in a term sends entries, heartbeats and snapshots of that term."""
     cluster.checked.add(LEADER_ONLY.id)
     if not rules.has_led(cluster, node, message.term):
-        reign = cluster.reigns.get(message.term)
         reason = f"it sends a {message.type} of term {message.term}, in which it was not elected"
-        raise Violation(LEADER_ONLY, node.id, reason, evidence=(reign and reign.evidence(),))
+        raise Violation(LEADER_ONLY, node.id, reason, evidence=(cluster.elected(message.term),))
 
 
 def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
@@ -100,7 +99,7 @@ def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
             reason = f"it acknowledges the entries up to {index}, but has only those up to {node.log.last}"
         else:
             reason = f"it acknowledges entry {index}, but has another one there than the leader of term {term}"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(reign and reign.evidence(),))
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(cluster.elected(term),))
     return node.log.at(index)
 
 

@@ -71,7 +71,9 @@ class RunChecker:
             elif isinstance(event, events.Start):
                 _start(cluster, event)
         except Violation as violation:
-            violation.line, violation.event, violation.happened = line, self.events, event_sentence(event)
+            is_starting = event.actor in cluster.nodes and cluster.nodes[event.actor].starting
+            violation.line, violation.event = line, self.events
+            violation.happened = event_sentence(event, is_starting=is_starting)
             raise
 
 

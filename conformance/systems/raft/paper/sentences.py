@@ -7,8 +7,11 @@ from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.node import shown
 
 
-def event_sentence(event: events.Event) -> str:
-    """Who does what."""
+def event_sentence(event: events.Event, *, is_starting: bool) -> str:
+    """Who does what. A node that `is_starting` becomes follower with what it has stored."""
+    if is_starting and isinstance(event, events.BecomeFollower) and event.state is not None:
+        vote = "" if event.state.vote is None else f" {with_vote(event.state.vote)}"
+        return f"node {event.actor} restarts in term {event.state.term}{vote}"
     return f"node {event.actor} {_deed(event, event.state or events.State())}"
 
 
@@ -17,7 +20,7 @@ def _deed(event: events.Event, state: events.State) -> str:
         case events.Start():
             return f"starts with the entries up to {state.last_index}"
         case events.BecomeFollower():
-            return f"is follower in term {state.term}" + ("" if state.vote is None else f" {with_vote(state.vote)}")
+            return "becomes follower" + _in(state.term)
         case events.BecomeCandidate() | events.BecomePreCandidate():
             return "campaigns" + _in(state.term)
         case events.BecomeLeader():

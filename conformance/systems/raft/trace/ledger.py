@@ -107,6 +107,11 @@ class Ledger:
             insort(self._terms, reign.term)
         self.reigns[reign.term] = reign
 
+    def elected(self, term: int) -> Evidence | None:
+        """Where the leader of a term was elected."""
+        reign = self.reigns.get(term)
+        return None if reign is None else reign.evidence()
+
     def leader_log(self, term: int) -> Log:
         """The log of the leader of a term."""
         reign = self.reigns.get(term)

@@ -6,15 +6,17 @@ from collections.abc import Iterator
 from functools import cache
 
 import pytest
+from msgspec.structs import replace
 
 from kubeproof.conformance.systems.raft.paper import RunChecker
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, varied_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.trace import Violation
+from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.raft_events import Event
 from tests.conformance.systems.raft.facts.reference import printing_facts
 from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, without
-from tests.conformance.systems.raft.trace.simulated import planned_run, scheduled_run
+from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
 
 SAFETY = {name: bug for name, bug in BUGS.items() if bug.breaks != "liveness_after_heal"}
 # Their schedules break one of etcd's own precautions, and end before that does any harm.
@@ -120,3 +122,45 @@ def test_lines_in_another_order_are_never_a_violation() -> None:
 @pytest.mark.parametrize("hook", ["start", "role", "append", "commit", "apply", "config", "crash", "vote"])
 def test_a_missing_hook_is_never_a_violation(hook: str) -> None:
     assert outcome([ORDERED, *without(sound(), hook)])[0] == ("invalid" if hook in ("start", "append", "vote") else "holds")
+
+
+def run_edits(run: list[Event]) -> Iterator[tuple[str, int, list[Event]]]:
+    """Edits of a Run that no Raft can produce, each with the place of the event that it replaces."""
+    for at, event in enumerate(run):
+        match event:
+            case events.Apply(args=args):
+                yield "applied twice", at, [event, event]
+                yield "other term applied", at, [replace(event, args=replace(args, term=args.term + 1))]
+            case events.BecomeLeader():
+                yield "a second leader", at, [event, events.BecomeLeader(actor=str(int(event.actor) % 3 + 1), state=event.state)]
+            case events.Commit(state=events.State() as state):
+                yield "a commit beyond the log", at, [replace(event, state=replace(state, commit=1000))]
+                yield "a lower commit index", at, [event, replace(event, state=replace(state, commit=0))]
+            case events.Send(message=events.Message(type="MsgAppResp", reject=False) as message):
+                yield "more acknowledged", at, [replace(event, message=replace(message, index=1000))]
+            case events.Send(message=events.Message(type="MsgApp") as message):
+                yield "another previous term", at, [replace(event, message=replace(message, log_term=1000))]
+            case events.Receive(message=events.Message(type="MsgApp" | "MsgAppResp" | "MsgVoteResp") as message):
+                yield "a changed message", at, [replace(event, message=replace(message, index=message.index + 1000))]
+
+
+def test_every_impossible_edit_of_a_run_is_detected() -> None:
+    run = planned_run(Plan(nodes=3, seed=2, events=250, reads=False, client_ms=25))
+    assert holds_by_the_paper(run)
+    kinds = set()
+    for kind, at, new in run_edits(run):
+        kinds.add(kind)
+        assert not holds_by_the_paper([*run[:at], *new, *run[at + 1 :]]), (kind, at)
+    assert len(kinds) == 8
+
+
+def test_etcds_rules_find_a_replay_into_a_kept_state() -> None:
+    run = planned_run(Plan(nodes=3, seed=2, events=900, faults=("crash",), reads=False, client_ms=25))
+    kept = [
+        replace(each, args=events.StartArgs(applied=3)) if isinstance(each, events.Start) and at > 100 else each
+        for at, each in enumerate(run)
+    ]
+    violation = first_violation(kept)
+    assert first_violation(run) is None
+    assert violation is not None
+    assert violation.property == "state_machine_safety"
