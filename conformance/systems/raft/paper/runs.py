@@ -327,6 +327,7 @@ def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
         raise safety.applied_too_early(node, index, node.last_commit()) from violation
     rules.require_next(node, index)
     own = safety.require_own_entry(node, index, event.args.term, event.args.payload)
+    own.segment.learn_term(index, event.args.term)
     node.applied, node.applied_line = index, cluster.line
     safety.note_applied(cluster, node, index)
     change = own.last_change()
