@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from itertools import pairwise
+from itertools import chain, pairwise
 from pathlib import Path
 
 from kubeproof.conformance.run.format import Evidence
@@ -110,13 +110,19 @@ class ComponentLogs:
         """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
         logs = list(self._logs.values())
         entries = [entry for log in logs for entry in log.entries]
-        near = next((each.time for each in entries if each.has_year), near) or next((each.time for each in entries), 0.0)
+        times = chain((each.time for each in entries if each.has_year), [near] if near else (), (each.time for each in entries))
+        near = next(filter(is_plausible, times), 0.0)
         for entry in entries:
             entry.time = entry.time if entry.has_year else _in_nearest_year(entry.time, near)
         for log in logs:
             _put_in_order(log.entries)
         _tell_apart(logs)
         return logs
+
+
+def is_plausible(time: float) -> bool:
+    """Whether a time is between the years 1970 and 9000. Dates at the ends of the calendar cannot be computed with."""
+    return 0 <= time < 222e9
 
 
 def _name(path: str, origin: str) -> str:

@@ -7,10 +7,11 @@ from enum import IntEnum
 from math import isfinite
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import is_plausible
+
 SENTENCES = 20
 IN_A_LANE = 1000
 """So many bands, and so many marks, are kept of one lane: the latest."""
-YEAR_9999 = 253_370_764_800
 
 Place = tuple[str, int]
 """A file and a line."""
@@ -57,7 +58,7 @@ class Timeline:
 
     def add(self, lane: str, item: Mark | Band) -> None:
         """Add something to a lane, unless its line has a date that no clock shows."""
-        if 0 <= item[0] < YEAR_9999:
+        if is_plausible(item[0]):
             self._lanes[lane].append(item)
 
     def as_json(self) -> dict[str, Any]:
