@@ -6,7 +6,7 @@ import binascii
 import os
 import ssl
 from base64 import b64encode
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from functools import partial
@@ -190,10 +190,20 @@ def _url(what: str, text: str, schemes: Sequence[str]) -> str:
     return text
 
 
+class _SharedContext(ssl.SSLContext):
+    """The threads of all streams connect with it at once."""
+
+    def set_alpn_protocols(self, _protocols: Iterable[str]) -> None:
+        """Do nothing. urllib3 calls this for each connection, and OpenSSL would free a list that another thread is reading."""
+
+
 def _tls(loaded: SimpleNamespace) -> ssl.SSLContext:
-    context = ssl.create_default_context(cafile=loaded.ssl_ca_cert)
-    # Python 3.13 demands key identifiers, which Go does not and older clusters of EKS lack (kubernetes-client/python#2394).
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    # Since 3.13 the default context demands key identifiers, which older EKS lacks (kubernetes-client/python#2394).
+    context = _SharedContext(ssl.PROTOCOL_TLS_CLIENT)
+    if loaded.ssl_ca_cert:
+        context.load_verify_locations(loaded.ssl_ca_cert)
+    else:
+        context.load_default_certs()
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # Go also trusts an intermediate authority by itself
     if not loaded.verify_ssl:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE

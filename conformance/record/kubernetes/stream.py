@@ -104,15 +104,17 @@ class Stream:
 
     def run(self, end: float | None) -> None:
         """Record until `stop` is called, or until the resource turns out to be forbidden or unknown."""
-        while not self._stopped.is_set():
+        while True:
             wait_s = 0
             try:
-                while not self._version and not self._stopped.is_set():
+                while not self._version:
                     self._list_page()
+                    if self._stopped.is_set():
+                        break
                 if not self._stopped.is_set():
                     self._watch(end)
             except (Rejected, InvalidInput) as problem:
-                if self._stopped.is_set():
+                if self._stopped.is_set() and isinstance(problem, InvalidInput):  # `stop` has cut the connection
                     break
                 self.problem = problem
                 self._write("CLOSE", {"resourceVersion": self._version, "error": str(problem)})
@@ -124,14 +126,16 @@ class Stream:
                         break
                     if problem.code == GONE or TOO_LARGE in str(problem):
                         self._version = self._continue = ""
-            self._stopped.wait(max(self._wait_s, min(wait_s, 3600)))
+            if self._stopped.wait(max(self._wait_s, min(wait_s, 3600))):
+                break
             self._wait_s = min(2 * self._wait_s, LONGEST_WAIT_S)
         self._client.close()
 
     def stop(self) -> None:
-        """End the stream, even while it waits for an event."""
+        """End the stream, even while it waits for an event. A page that was asked for is still written."""
         self._stopped.set()
-        self._client.interrupt()
+        if self.verb == "watch":
+            self._client.interrupt()
 
     def _list_page(self) -> None:
         self.verb = "list"
@@ -165,6 +169,8 @@ class Stream:
             query["timeoutSeconds"] = max(1, round(end - time.monotonic()))
         with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
             require_success(response)
+            if self._stopped.is_set():  # there was no response to interrupt yet
+                return
             self._watches += 1
             self._has_watched, self.problem = True, None
             self._write("WATCH", {"watch": self._watches, "resourceVersion": self._version})

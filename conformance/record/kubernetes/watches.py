@@ -37,7 +37,7 @@ PATHS = {
     "endpointslices": "/apis/discovery.k8s.io/v1/endpointslices",
 }
 """Without Secrets and ConfigMaps."""
-ENDING_S = 2.0
+ENDING_S = 5.0
 """The streams get this time to end. One that still waits for a response is left behind."""
 DENIALS_S = 1.0
 """After one resource was denied, the others get this time, so that one message names all."""
