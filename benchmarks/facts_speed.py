@@ -13,7 +13,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from check_speed import peak_memory_mb
+from check_speed import ROUNDS, peak_memory_mb
 from msgspec import json
 
 from kubeproof.conformance.check import check_file, check_merged
@@ -55,12 +55,15 @@ def write(path: Path, length: int, node: str | None = None) -> str:
 
 
 def rate(*paths: str) -> float:
-    """Facts in a processor second."""
-    begun = time.process_time()
-    result = check_file(paths[0], None, Limits()) if len(paths) == 1 else check_merged(paths, None, Limits())
-    if result.verdict is not Verdict.HOLDS:
-        raise SystemExit(f"{result.verdict}: {result.message}")
-    return int(str(result.details["events"])) / (time.process_time() - begun)
+    """Facts in a processor second, in the fastest of several checks."""
+    best = 0.0
+    for _ in range(ROUNDS):
+        begun = time.process_time()
+        result = check_file(paths[0], None, Limits()) if len(paths) == 1 else check_merged(paths, None, Limits())
+        if result.verdict is not Verdict.HOLDS:
+            raise SystemExit(f"{result.verdict}: {result.message}")
+        best = max(best, int(str(result.details["events"])) / (time.process_time() - begun))
+    return best
 
 
 def main() -> None:

@@ -61,7 +61,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
 
 def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
     """A log with more entries, none of them newer than `term`. Entries of the same index and term end the same log."""
-    segment, last = log
+    segment, last = log.segment, log.last
     for entry in entries:
         if entry.term == segment.term and entry.config is None is entry.changes and segment.fits(last + 1, entry.data):
             last += 1
@@ -130,8 +130,7 @@ def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
     """The entries are durable."""
     durable = node.durable
     durable.log, durable.log_line = log, cluster.line
-    segment, last = log
-    held = node.held
+    segment, last, held = log.segment, log.last, node.held
     while (had := held.get(segment.term, 0)) < last:
         held[segment.term] = last
         if segment.term != node.term:

@@ -101,7 +101,8 @@ class Order:
         cluster, table, facts = self.cluster, steps.STEPS, self._readers[0].facts
         count = 0
         try:
-            for count, (line, fact) in enumerate(facts, 1):  # noqa: B007 - the count is wanted however the loop ends
+            for line, fact in facts:
+                count += 1
                 cluster.line = line
                 if fact.time is not None:
                     self._time(line, fact)

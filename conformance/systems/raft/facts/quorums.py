@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable
+from functools import partial
 
 from kubeproof.conformance.systems.raft.facts.cluster import (
     RECEIVED_ACKNOWLEDGEMENTS,
@@ -62,18 +63,20 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
         # It may print late what it has learnt from an earlier leader.
         if _is_chosen(cluster, node, node.log.at(index), in_time=True):
             return False
-        raise Premature(f"the commit of entry {index}", lambda _: _older_term(cluster, node, index))
+        raise _older_term(cluster, node, index)
+    holders = {node.id}
     if RECEIVED_ACKNOWLEDGEMENTS in cluster.hooks:
-        holders = {peer for peer, (matched, _) in node.matched.items() if matched >= index}
+        holders |= _acknowledging(node, index)
     else:
-        holders = {other.id for other in cluster.nodes.values() if other.held.get(term, 0) >= index}
-    holders.add(node.id)
-    voters, outgoing = node.members
-    if outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case is spared the other memberships
+        for other in cluster.nodes.values():
+            if other.held.get(term, 0) >= index:
+                holders.add(other.id)
+    voters = node.members.voters
+    if node.members.outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case needs no others
         options = [each for each in (node.members, *cluster.memberships_of(node, index - 1)) if each != NOBODY]
         if not options:
             return True
-        if not any(is_quorum(holders, each) for each in options):
+        if not any(map(partial(is_quorum, holders), options)):
             raise _too_few_holders(cluster, node, node.log.at(index), options, holders)
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
@@ -125,8 +128,13 @@ def _options(cluster: FactCluster, node: FactServer) -> list[Membership]:
     return [each for each in dict.fromkeys(found) if each != NOBODY]
 
 
-def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Violation:
-    return safety.older_term_counted(node, index, (cluster.elected(node.term), node.last_commit()))
+def _acknowledging(node: FactServer, index: int) -> set[str]:
+    return {peer for peer, (matched, _) in node.matched.items() if matched >= index}
+
+
+def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Premature:
+    evidence = cluster.elected(node.term), node.last_commit()
+    return Premature(f"the commit of entry {index}", lambda _: safety.older_term_counted(node, index, evidence))
 
 
 def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]) -> Premature:

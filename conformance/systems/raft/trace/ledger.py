@@ -136,7 +136,7 @@ class Ledger:
 
     def commit(self, node: Replica, index: int, term: int, field: str = "state.commit") -> None:
         """A node knows that its entries up to `index` are committed, by the leader of `term`."""
-        log = node.log.at(index)
+        log = node.log if index == node.log.last else node.log.at(index)
         if index <= self.committed.last:
             if self.committed.at(index) != log:
                 raise self._different_entries(node, log, field)
