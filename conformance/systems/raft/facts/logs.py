@@ -168,18 +168,18 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
 
 
 def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
-    """The log that a snapshot stands for. Raises Premature if it is not known, or not known to be committed."""
+    """The committed log that ends with an entry. Raises Premature if it is not known, or not known to be committed."""
     if index <= cluster.committed.last:
         log = cluster.committed.at(index)
         if log.last_term() not in (None, term):
-            reason = f"it has a snapshot of entry {index} of term {term}, but that of term {log.last_term()} is committed"
+            reason = f"it takes entry {index} of term {term} for committed, but that of term {log.last_term()} is committed"
             raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(cluster.last_committed(),))
         return log
     segment = cluster.segments.get(term)
     if segment is None or not segment.start <= index <= segment.last:
         needs = f"an append of entry {index} of term {term}"
         advice = "a node or its hook for append is probably missing, or the trace does not begin with the cluster's first start"
-        raise Premature(needs, lambda _: CannotBeJudged(f"expected {needs} before the snapshot of node {node.id}: {advice}"))
+        raise Premature(needs, lambda _: CannotBeJudged(f"expected {needs} before this fact: {advice}"))
     quorums.require_chosen(cluster, node, Log(segment, index))
     return Log(segment, index)
 

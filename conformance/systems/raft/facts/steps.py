@@ -225,6 +225,9 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
 def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     index, log = fact.index, node.log
     if index > node.commit:
+        if index > log.last and cluster.defers_writes and fact.term is not None:
+            _apply_unwritten(cluster, node, fact, logs.committed_log(cluster, node, index, fact.term))
+            return
         _apply_beyond_commit(cluster, node, index)
     if index - 1 != node.applied or node.snapshots:
         rules.require_next(node, index)
@@ -238,6 +241,16 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
         node.changed_through = index
         if lines.Config in cluster.hooks:
             rules.require_agreement(cluster, node, Log(segment, index))
+
+
+def _apply_unwritten(cluster: FactCluster, node: FactServer, fact: lines.Apply, log: Log) -> None:
+    """The entry still waits in the queue of the node's storage, so it is judged by the log of the nodes that have stored it."""
+    own = node.log, node.commit
+    node.log = log
+    try:
+        _apply(cluster, node, fact)
+    finally:
+        node.log, node.commit = own
 
 
 def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> None:

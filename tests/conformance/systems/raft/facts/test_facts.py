@@ -152,6 +152,15 @@ FREEDOMS = {
         restart(2, entries=[]),
     ],
     "a vote that cannot be named": [*APPLIED, restart(2, vote="?")],
+    "an entry that is applied while its write is queued": [
+        *ELECTED[:5],
+        say(2, "stored"),
+        *ELECTED[5:],
+        *append(1, A, 1, 2),
+        say(2, "stored"),
+        say(3, "apply", index=1, **A),
+        *append(1, A, 3),
+    ],
     "a follower before its leader": [*ELECTED, *append(1, A, 2, 1)],
     "a no-op that is not applied": [
         *ELECTED,
