@@ -14,7 +14,7 @@ Numbered = tuple[int, lines.Fact]
 def gap(node: FactServer, index: int) -> CannotBeJudged:
     """The error for an index beyond the entries that the facts of a node have shown."""
     return CannotBeJudged(
-        f"index: the log of node {node.id} has a gap, since it ends with entry {node.log.last} and this fact is about entry {index}: "
+        f"index: the log of node {node.id} has a gap: it ends with entry {node.log.last}, but this fact needs entry {index}; "
         "a hook for append or snapshot is probably missing, or the lines are out of order"
     )
 
