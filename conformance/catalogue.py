@@ -6,7 +6,7 @@ imported when it is needed, so that `kubeproof check` loads no model and `--help
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from importlib import import_module
 from pathlib import Path
@@ -124,9 +124,14 @@ SUBJECTS = (
         "scripted",
         model="conformance.systems.kubernetes.scripted.model:model",
         maps={
+            "cloud": "conformance.systems.kubernetes.refinement.scripted.cloud:BALANCERS",
+            "conditional_binding": "conformance.systems.kubernetes.refinement.scripted.conditional_binding:CONDITIONAL_BINDING",
+            "control_plane": "conformance.systems.kubernetes.refinement.scripted.control_plane:CONTROL_PLANE",
             "disruption": "conformance.systems.kubernetes.refinement.scripted.disruption:DISRUPTION",
             "filters": "conformance.systems.kubernetes.refinement.scripted.filters:FILTERS",
             "job": "conformance.systems.kubernetes.refinement.scripted.job:JOB",
+            "nodes": "conformance.systems.kubernetes.refinement.scripted.nodes:NODES",
+            "rolling_update": "conformance.systems.kubernetes.refinement.scripted.rolling_update:ROLLING_UPDATE",
             "surge": "conformance.systems.kubernetes.refinement.scripted.surge:SURGE",
             "volume_binding": "conformance.systems.kubernetes.refinement.scripted.volume_binding:VOLUME_BINDING",
         },
@@ -137,12 +142,18 @@ SUBJECTS = (
     Subject("cluster", model="conformance.nodes.models.cluster:model"),
     Subject("raft-nodes", model="conformance.nodes.models.raft_nodes:model"),
     Subject("follower", model="conformance.systems.raft.follower:model"),
+    Subject(
+        "raft-clocks",
+        model="conformance.systems.raft.clocks:model",
+        maps={"lease_reads": "conformance.systems.raft.refinement.lease_reads:LEASE_READS"},
+    ),
     Subject("register", model="conformance.systems.examples.register:model"),
     Subject("two-phase-commit", model="conformance.systems.examples.two_phase_commit:model"),
 )
 
 MODELS = {subject.name: subject.model for subject in SUBJECTS if subject.model is not None}
-MAPS = {name: code for subject in SUBJECTS for name, code in subject.maps.items()}
+MAPS = {name: next(first.maps[name] for first in SUBJECTS if name in first.maps) for subject in SUBJECTS for name in subject.maps}
+"""The first refinement mapping of each specification. Later subjects may have others."""
 SIMULATIONS = {subject.name: subject.simulation for subject in SUBJECTS if subject.simulation is not None}
 
 
@@ -156,6 +167,11 @@ def map_of(specification: str) -> RefinementMap:
     """How a specification views its subject's model, one of MAPS."""
     mapping: RefinementMap = _named(MAPS[specification])
     return mapping
+
+
+def maps_of(specification: str) -> Iterator[RefinementMap]:
+    """Yield the refinement mappings of a specification, one for each subject that has one."""
+    return (_named(subject.maps[specification]) for subject in SUBJECTS if specification in subject.maps)
 
 
 @cache

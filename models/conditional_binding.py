@@ -49,7 +49,7 @@ has = conditional_binding.relation("has", Share, Unit, rigid=True, says="the uni
 
 bound = conditional_binding.relation("bound", Pod, Node)
 deleted = conditional_binding.relation("deleted", Pod)
-share = conditional_binding.function("share", Pod, to=Share, ghost=True, says="the units that a bound pod takes")
+share = conditional_binding.function("share", Pod, to=Share, says="the units that a bound pod takes")
 requested = conditional_binding.relation(
     "requested", Pod, Share, says="a binding is in flight that names the present version of the node's load"
 )

@@ -46,7 +46,7 @@ owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True)
 given = rolling_update.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its places")
 observed = rolling_update.relation("observed", ReplicaSet, Place, says="its controller has seen that it has this place")
 present = rolling_update.relation("present", Pod)
-place = rolling_update.function("place", Pod, to=Place, ghost=True)
+place = rolling_update.function("place", Pod, to=Place)
 
 rolling_update.init("nothing", forall(Pod, ReplicaSet, Place, lambda p, o, x: ~present(p) & ~given(o, x) & ~observed(o, x)))
 

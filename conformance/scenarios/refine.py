@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.catalogue import MAPS, map_of
+from kubeproof.conformance.catalogue import MAPS, maps_of
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
@@ -56,10 +56,14 @@ def map_for(name: str, model: Model) -> RefinementMap:
     """The map of the model to the specification with this name. Raises InvalidInput if it does not apply to this model."""
     if name not in MAPS:
         raise InvalidInput("--refines", None, f"expected {' or '.join(MAPS)}, got {name}")
-    mapping = map_of(name)
-    if wrong := mapping.leaves_out(model):
-        raise InvalidInput("--refines", None, f"the specification {name} does not cover {', '.join(wrong)}")
-    return mapping
+    uncovered = []
+    for mapping in maps_of(name):
+        if not (wrong := mapping.leaves_out(model)):
+            return mapping
+        uncovered.append(", ".join(wrong))
+    # A mapping of the model's own system says best what is missing.
+    reason = min(uncovered, key=lambda text: text.startswith("other systems"))
+    raise InvalidInput("--refines", None, f"the specification {name} does not cover {reason}")
 
 
 def refine(

@@ -15,6 +15,7 @@ from kubeproof.conformance.catalogue import (
     formats,
     known_bugs,
     map_of,
+    maps_of,
     model_of,
     simulation_of,
 )
@@ -30,7 +31,7 @@ def test_models_can_be_made(name: str) -> None:
 @pytest.mark.parametrize("name", MAPS)
 def test_maps_are_of_the_specification_that_they_are_listed_under(name: str) -> None:
     assert name in NAMES
-    assert map_of(name).specification.name == name
+    assert {mapping.specification.name for mapping in (map_of(name), *maps_of(name))} == {name}
 
 
 def test_formats_are_recognised_by_one_row_each() -> None:
@@ -50,9 +51,8 @@ def test_simulations_can_be_run_and_repeated(name: str) -> None:
 def test_names_are_unique() -> None:
     modules = [import_module(f"kubeproof.{module}") for subject in SUBJECTS for module in subject.bugs]
     bugs = [name for module in modules for name in module.KNOWN_BUGS]
-    maps = [name for subject in SUBJECTS for name in subject.maps]
     models = [subject.name for subject in SUBJECTS if subject.model]
     simulations = [subject.name for subject in SUBJECTS if subject.simulation]
-    for names in (bugs, maps, models, simulations):
+    for names in (bugs, models, simulations):
         assert [name for name, times in Counter(names).items() if times > 1] == []
     assert known_bugs().keys() == {*bugs}

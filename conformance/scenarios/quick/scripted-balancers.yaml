@@ -2,5 +2,6 @@
 system: scripted
 options: {script: balancers, races: true, delays: true, crashes: true, errors: true}
 expected: holds
+refines: [cloud]
 distinct:
   - {size: {}, states: 668}

@@ -1,6 +1,7 @@
-# The kubelets of two nodes renew their Leases, while the node controller observes that late. Then one falls silent.
+# The kubelets of two nodes renew their Leases, while the node controller observes that late. Then both fall silent.
 system: scripted
-options: {script: late-heartbeats, delays: true}
+options: {script: late-heartbeats, delays: true, crashes: true}
 expected: holds
+refines: [nodes]
 distinct:
-  - {size: {}, states: 123}
+  - {size: {}, states: 126}

@@ -1,7 +1,7 @@
-# A Deployment with the strategy Recreate gets another image. Its old pods take time to end.
+# A Deployment with the strategy Recreate gets another image. Its old pods take time to end. Then it shrinks.
 system: scripted
 options: {script: recreation, delays: true}
 expected: holds
-refines: [surge]
+refines: [surge, rolling_update]
 distinct:
-  - {size: {}, states: 202}
+  - {size: {}, states: 266}

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.scenarios.actions import NOT_TAKEN, taken_actions
+from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.verify import REAL, real_recordings, recordings
 from kubeproof.conformance.workers.processes import processes
 from kubeproof.impl.store import transactions
@@ -37,16 +37,10 @@ def test_each_component_has_recordings_and_they_stay_small() -> None:
     assert sum(path.stat().st_size for path in recordings(REAL)) < 5_000_000
 
 
-def explored(*untaken: str, besides: str = "") -> list[Result]:
-    """Return a result that has taken all actions that scenarios must take, but for some, and perhaps another."""
+def explored(*untaken: str) -> list[Result]:
+    """Return a result that has taken all actions but some."""
     refines = {
-        name: {
-            "actions": {
-                action: int(f"{name}.{action}" not in {*NOT_TAKEN, *untaken} - {besides}) for action in load(name).actions
-            }
-        }
-        for name in NAMES
-        if name not in NOT_TAKEN
+        name: {"actions": {action: int(f"{name}.{action}" not in untaken) for action in load(name).actions}} for name in NAMES
     }
     return [Result("all", "exploration", Verdict.HOLDS, details={"refines": refines})]
 
@@ -54,7 +48,6 @@ def explored(*untaken: str, besides: str = "") -> list[Result]:
 def test_every_action_must_be_taken() -> None:
     """`kubeproof verify --shipped` checks this with the results of all scenarios."""
     assert taken_actions(explored()).verdict is Verdict.HOLDS
-    missing, stale = taken_actions(explored("job.count")), taken_actions(explored(besides="nodes.stop"))
+    missing = taken_actions(explored("job.count"))
     assert (missing.verdict, missing.message) == (Verdict.VIOLATED, "no scenario takes job.count")
-    assert (stale.verdict, stale.message) == (Verdict.VIOLATED, "nodes.stop is taken, but listed as not taken")
     assert taken_actions([*explored(), Result("late", "exploration", Verdict.UNKNOWN)]).verdict is Verdict.UNKNOWN

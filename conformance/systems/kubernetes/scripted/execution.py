@@ -59,6 +59,11 @@ class Step(NamedTuple):
     objects: Objects
     kept: frozenset[str] = frozenset()
     violated: frozenset[str] = frozenset()
+    time: float = START
+    cause: object = None
+    """The write, the call to the cloud, or the request that fails."""
+    process: str = ""
+    """The process that has the fault."""
 
     @property
     def sentence(self) -> str:
@@ -235,7 +240,9 @@ class Execution:
         subject, writes = _subject(request), len(self.history.writes)
         if not self._is_reading:
             self.history.read, self._is_reading = writes, request.method == "GET"
-        if self._choose(process, subject, {ERROR: f"{request.method} {request.path} of {process} fails with status 500"}):
+        if self._choose(
+            process, subject, {ERROR: f"{request.method} {request.path} of {process} fails with status 500"}, request
+        ):
             return FAILED
         response = self._api.handle(request)
         if len(self.history.writes) > writes:
@@ -263,7 +270,7 @@ class Execution:
     def _call_cloud(self, call: Read | CloudChange, answer: Callable[[], Any]) -> Any:
         process = "cloud-controller-manager"
         self._may_race(process, CLOUD, f"{process} calls {call}")
-        if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}):
+        if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
             return Refusal("the cloud is unavailable")
         before, result = self.history.cloud.state.resources, answer()
         if self.history.cloud.state.resources != before:
@@ -291,7 +298,7 @@ class Execution:
         if self._choose(process, subject, {CRASH: f"{process} crashes and restarts"}):
             raise _Crashed
 
-    def _choose(self, process: str, subject: str, faults: dict[str, str]) -> str:
+    def _choose(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
         """Pass a point at which these faults are possible, each with its sentence. Returns the one that happens, or ""."""
         script = self._script
         is_supporting = process.startswith(KUBELET) and any((script.controllers, script.scheduler, script.cloud_controllers))
@@ -303,18 +310,18 @@ class Execution:
             self.offers[len(self.steps)] += [Fault(self._points, name) for name in possible]
         elif self._faults[0].point == self._points:
             name = self._faults.popleft().name
-            self._note(name, faults[name])
+            self._note(name, faults[name], cause=cause, process=process)
             return name
         return ""
 
     # ---- rules
 
-    def _note(self, name: str, what: Write | str, kind: str = "", argument: object = None) -> None:
+    def _note(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
         """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""
         rules: Sequence[Rule] = () if self._faults else [rule for rule in self._rules if kind in rule.kinds]
-        outcomes = {rule.id: rule.holds(argument, self.history) for rule in rules}
+        outcomes = {rule.id: rule.holds(cause, self.history) for rule in rules}
         kept, violated = (frozenset([id_ for id_, outcome in outcomes.items() if outcome is wanted]) for wanted in (True, False))
-        self.steps.append(Step(name, what, self.history.objects, kept, violated))
+        self.steps.append(Step(name, what, self.history.objects, kept, violated, self.history.now, cause, process))
         if violated:
             raise _Violated
 

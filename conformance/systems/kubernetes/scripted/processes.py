@@ -15,14 +15,14 @@ from kubeproof.impl.node.kubelet import pods_controller
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.bugs import NO_BUGS as NO_SCHEDULER_BUGS
 
-SCHEDULER, KUBELET = "kube-scheduler", "kubelet/"
+MANAGER, SCHEDULER, KUBELET = "kube-controller-manager", "kube-scheduler", "kubelet/"
 
 
 def starts(script: Script, history: History) -> dict[str, Start]:
     """Return the function that starts each process, by the name of the process."""
     found: dict[str, Start] = {}
     if script.controllers:
-        found["kube-controller-manager"] = partial(ControllerManager, script.controllers)
+        found[MANAGER] = partial(ControllerManager, script.controllers)
     if script.cloud_controllers:
         found[USER_AGENT] = partial(ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT)
     if script.scheduler:

@@ -73,7 +73,7 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     first, prepared = beginning(setup)
     steps = [each for each in taken if _is_covered(each)]
     common = world(setup, first, [*prepared, *steps])
-    mapped = Map(common.universes, setup.lease_based_reads)
+    mapped = Map(common.universes, setup)
     return Reading(
         common,
         [First(mapped.known(state), mapped.knowledge(state)) for state in (*first, Client())],
@@ -241,11 +241,11 @@ def _leads(state: Running, term: int) -> bool | None:
 class Map:
     """Maps steps. Each state and message is mapped once, as many steps share it."""
 
-    def __init__(self, universes: Mapping[Sort, Sequence[Any]], lease_based: bool) -> None:
+    def __init__(self, universes: Mapping[Sort, Sequence[Any]], setup: Setup) -> None:
         known: Alike[Known] = Alike()
         self.known = known.once(partial(known_of, universes))
         self._quorums: Sequence[frozenset[int]] = universes[Quorum]
-        self._lease_based = lease_based
+        self._setup = setup
         self.knowledge: Once[object, Facts] = Once(lambda state: frozenset(knowledge(state)))
         self._facts: Once[object, Facts] = Once(lambda message: frozenset(facts(message)))
 
@@ -266,7 +266,7 @@ class Map:
             return
         assert isinstance(before, Running)
         assert isinstance(after, Running)
-        for name, arguments in proposals(Step(before, cause, after, sends), self._quorums, self._lease_based):
+        for name, arguments in proposals(Step(before, cause, after, sends), self._quorums, self._setup):
             yield Call(name, tuple(({"n": after.id, "t": after.term} | arguments).items()))
 
 
@@ -297,7 +297,7 @@ def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) ->
 # ---- the actions of a member's step
 
 
-def proposals(step: Step, quorums: Sequence[frozenset[int]], lease_based: bool) -> Iterator[Proposal]:
+def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
     """The actions that a step may refine, in order."""
     if isinstance(step.cause, Event) and step.cause.name == RESTART:
         yield "restart", {"i": step.after.commit}
@@ -306,7 +306,7 @@ def proposals(step: Step, quorums: Sequence[frozenset[int]], lease_based: bool) 
     yield from _commits(step)
     yield from _numbers(step)
     yield from _sends(step)
-    answers = list(_answers(step, quorums, lease_based))
+    answers = list(_answers(step, quorums, setup))
     yield from answers
     yield from _serves(step, [*_told(step), *((about["r"], about["i"]) for _, about in answers)])
 
@@ -344,17 +344,20 @@ def _sends(step: Step) -> Iterator[Proposal]:
         yield "send_heartbeat" if kind is HEARTBEAT else "receive_heartbeat", {"x": x}
 
 
-def _answers(step: Step, quorums: Sequence[frozenset[int]], lease_based: bool) -> Iterator[Proposal]:
+def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
     """The leader's responses to reads, sent at once or after a quorum has responded."""
     for x, each in numbered(step.before).items():
         if step.leads_on and x not in numbered(step.after):
             q = _quorum(followers_of(step.after, x), quorums)
             yield "confirm_read", {"r": read_of(each.request), "i": each.index, "x": x, "q": q}
     is_alone = len(quorums[0]) == 1
-    for r in _neither_numbered_nor_kept(step) if step.after.leads and (is_alone or lease_based) else ():
-        if not is_alone:
+    for r in _neither_numbered_nor_kept(step) if step.after.leads and (is_alone or setup.lease_based_reads) else ():
+        if is_alone:
+            yield "answer_alone", {"r": r, "i": step.after.commit, "q": quorums[0]}
+        elif setup.terms == 1:  # no newer term can have a leader, however long ago the lease began
+            yield "read_by_lease", {"r": r, "i": step.after.commit}
+        else:
             raise NotAllowed("read_by_lease", "lease_holds", None, NO_CLOCKS)
-        yield "answer_alone", {"r": r, "i": step.after.commit, "q": quorums[0]}
 
 
 def _neither_numbered_nor_kept(step: Step) -> list[int]:

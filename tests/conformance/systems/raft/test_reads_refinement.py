@@ -52,11 +52,9 @@ REFINING: dict[str, tuple[str, ...]] = {
     "slow applies": ("slow_applies=3", "terms=1"),
     "a learner": ("learners=1", "proposals=0"),
     "a single voter": ("members=1", "crashes=1", "reads=2"),
+    "a lease": ("terms=1", "check_quorum=true", "lease_based_reads=true"),
 }
 """Variants of raft-read-index."""
-
-NOT_EXERCISED = {"read_by_lease": "explored members have no clocks, so a lease is never known to hold"}
-"""Actions that no variant takes, with the reason."""
 
 REFUSED: dict[str, tuple[tuple[str, ...], str]] = {
     "raft-read-index-before-own-commit": ((), "receive_read.committed_in_own_term"),
@@ -102,9 +100,9 @@ def test_every_local_step_is_one_of_the_specification(variant: str) -> None:
     assert found.actions["serve_read"] > 0
 
 
-def test_every_action_is_used_or_listed() -> None:
-    used: Counter[str] = sum((judged(variant).actions for variant in ("a learner", "a single voter")), Counter())
-    assert {name for name in spec.reads.actions if not used[name]} == set(NOT_EXERCISED)
+def test_every_action_is_used() -> None:
+    used: Counter[str] = sum((judged(variant).actions for variant in ("a learner", "a single voter", "a lease")), Counter())
+    assert {name for name in spec.reads.actions if not used[name]} == set()
 
 
 @pytest.mark.parametrize(("name", "settings", "expected"), [(name, *each) for name, each in REFUSED.items()], ids=list(REFUSED))
@@ -168,7 +166,7 @@ def test_own_entries_of_leaders_come_behind_all_commitments_of_earlier_terms() -
 
 
 def test_a_lease_that_ends_at_one_member_is_no_passage_of_time() -> None:
-    """Why lease_reads.py is held against no exploration: there each member's time passes by itself."""
+    """Why lease_reads.py is held only against raft-clocks: in other explorations each member's time passes by itself."""
     ticks = {("lease_ends", 1): Fraction(0), ("lease_ends", 2): Fraction(0), ("lease_ends", 3): Fraction(10)}
     universes = {Node: (1, 2, 3), leases.Passage: ("lease_ends",)}
     for ratio in (1, 2, 1000):

@@ -15,14 +15,14 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import Fault, S
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
 from kubeproof.conformance.systems.kubernetes.scripted.history import Write
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
-from kubeproof.models.logic.formulas import Relation, Sort
+from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.specification import Specification
 
 Proposal = tuple[str, dict[str, Any]]
 """An action with its arguments."""
-Tuples = Mapping[Relation, Iterable[tuple[Any, ...]]]
-"""All tuples for which each relation holds."""
-Frozen = tuple[tuple[Relation, frozenset[tuple[Any, ...]]], ...]
+Tuples = Mapping[Symbol, Iterable[tuple[Any, ...]]]
+"""All tuples for which each relation holds. Those of a function end with its value."""
+Frozen = tuple[tuple[Symbol, frozenset[tuple[Any, ...]]], ...]
 Elements = Mapping[Sort, Sequence[Any]]
 STUTTER = Abstract(Known(), frozenset(), (), Known(), frozenset())
 
@@ -33,6 +33,7 @@ class Abstraction:
     specification: ClassVar[Specification]
     kinds: ClassVar[tuple[str, ...]]
     """Writes of other kinds are stutters."""
+    constants: ClassVar[Mapping[Function, Any]] = {}
 
     def __init__(self, writes: Sequence[Write]) -> None:
         self.writes = writes
@@ -53,12 +54,16 @@ class Abstraction:
         """Return the present state. Relations that it omits are unknown."""
         raise NotImplementedError
 
+    def beforehand(self) -> Tuples:
+        """Return what else is known before each step, as it is about elements that only this step has."""
+        return {}
+
     def fixed(self) -> Elements:
         """Return the elements that exist although no tuple or action names them."""
         return {}
 
     def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
-        """Return the rigid relations among these elements."""
+        """Return the rigid relations and functions among these elements."""
         return {}
 
 
@@ -87,7 +92,8 @@ def of_scripts(make: type[Abstraction]) -> RefinementMap:
 
         prepared = [(0, None, Event("set up"), Taken(Position(steps=-back))) for back in reversed(range(len(setup)))]
         first = First(_known(_frozen(make(writes).state())), frozenset())
-        return Reading(World({}, {}, {}), [first], [*taken], translated, prepared)
+        world = World({}, {}, {symbol: {(): value} for symbol, value in make.constants.items()})
+        return Reading(world, [first], [*taken], translated, prepared)
 
     return RefinementMap(make.specification, leaves_out, read)
 
@@ -110,28 +116,31 @@ def _followed(abstraction: Abstraction, steps: Iterable[Step]) -> Iterator[tuple
             continue
         elements = _elements(abstraction, (*before, *after), calls)
         rigid = _frozen(abstraction.rigid(elements))
-        yield (*before, *rigid), calls, (*after, *rigid), tuple(elements.items())
+        yield (*before, *_frozen(abstraction.beforehand()), *rigid), calls, (*after, *rigid), tuple(elements.items())
 
 
 def _elements(abstraction: Abstraction, relations: Frozen, calls: Iterable[Call]) -> Elements:
     """Return the elements that a step is about. All others have no tuples, so no guard depends on them."""
     found = defaultdict(set, {sort: {*elements} for sort, elements in abstraction.fixed().items()})
-    for relation, tuples in relations:
+    for symbol, tuples in relations:
+        sorts = (*symbol.sorts, symbol.result) if isinstance(symbol, Function) else symbol.sorts
         for arguments in tuples:
-            for sort, element in zip(relation.sorts, arguments, strict=True):
+            for sort, element in zip(sorts, arguments, strict=True):
                 found[sort].add(element)
     for call in calls:
         for parameter in abstraction.specification.actions[call.action].parameters:
             found[parameter.sort].add(dict(call.arguments)[parameter.name])
-    return {sort: tuple(sorted(found[sort])) for sort in abstraction.specification.sorts}
+    return {sort: tuple(sorted(found[sort])) for sort in abstraction.specification.sorts if sort is not Real}
 
 
 def _frozen(tuples: Tuples) -> Frozen:
     return tuple([(relation, frozenset(its)) for relation, its in tuples.items()])
 
 
-def _known(relations: Frozen) -> Known:
-    return Known({relation: set(tuples) for relation, tuples in relations}, {relation: {()} for relation, _ in relations})
+def _known(symbols: Frozen) -> Known:
+    true = {symbol: set(tuples) for symbol, tuples in symbols if isinstance(symbol, Relation)}
+    values = {symbol: {row[:-1]: row[-1] for row in rows} for symbol, rows in symbols if isinstance(symbol, Function)}
+    return Known(true, {relation: {()} for relation in true}, values)
 
 
 def _abstract(

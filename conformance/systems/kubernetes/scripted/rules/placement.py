@@ -47,7 +47,7 @@ def _neighbours(pod: Object, node: Object, objects: Objects) -> list[Object]:
     return [other for other in placed(objects, pod) if node_of(other) == name(node)]
 
 
-def _request(pod: Object, resource: str) -> Fraction:
+def request(pod: Object, resource: str) -> Fraction:
     """Return the peak of a pod's requests. An init container runs beside the sidecars before it."""
     sidecars = peak = Fraction(0)
     for container in items(pod, "spec", "initContainers"):
@@ -61,8 +61,8 @@ def _request(pod: Object, resource: str) -> Fraction:
 def capacity_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
     """The requests of a node's pods do not exceed what it has of any resource."""
     pods, allocatable = [pod, *_neighbours(pod, node, objects)], node["status"]["allocatable"]
-    resources = [resource for resource in ("pods", "cpu", "memory", "example.com/gpu") if _request(pod, resource)]
-    return all(sum(_request(other, resource) for other in pods) <= amount(allocatable.get(resource)) for resource in resources)
+    resources = [resource for resource in ("pods", "cpu", "memory", "example.com/gpu") if request(pod, resource)]
+    return all(sum(request(other, resource) for other in pods) <= amount(allocatable.get(resource)) for resource in resources)
 
 
 def _is_among(node: Object, selector: Object | None) -> bool:

@@ -49,12 +49,14 @@ def stuck_rollout() -> Script:
 
 
 def recreation() -> Script:
-    """A Deployment with the strategy Recreate gets another image. Its old pods take time to end."""
+    """A Deployment with the strategy Recreate gets another image. Its old pods take time to end. Then it shrinks."""
     actions = new_image(DEPLOYMENTS, "app:2"), Wait(10)
     rules = replicas.recreated_after_the_end, replicas.rollouts_complete
     slow = template("stays", terminationGracePeriodSeconds=5)
     release = Change("the machine ends the old containers", _end_containers)
-    return _script(rules, *actions, release, Wait(10), replicas=2, strategy={"type": "Recreate"}, template=slow)
+    return _script(
+        rules, *actions, release, Converge(10), scale(DEPLOYMENTS, 1), replicas=2, strategy={"type": "Recreate"}, template=slow
+    )
 
 
 def _end_containers(history: History) -> None:

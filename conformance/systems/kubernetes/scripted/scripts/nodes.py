@@ -48,12 +48,18 @@ def silent_nodes() -> Script:
 
 
 def late_heartbeats() -> Script:
-    """The kubelets of two nodes renew their Leases, while the node controller observes that late. Then one falls silent."""
-    actions = Wait(55), Wait(5), _connection("a", is_cut_off=True), Converge(60)
-    controllers = [node_lifecycle(OPTIONS, Bugs())]
-    return Script(
-        [nodes.only_silent_nodes_are_unknown], [], actions, controllers, kubelets="ab", has_heartbeats=True, disturbed=["leases"]
+    """The kubelets of two nodes renew their Leases, while the node controller observes that late. Then both fall silent."""
+    actions = (
+        Wait(55),
+        Wait(5),
+        _connection("a", is_cut_off=True),
+        Converge(20),
+        _connection("b", is_cut_off=True),
+        Wait(40),
+        Converge(55),
     )
+    rules, controllers = [nodes.only_silent_nodes_are_unknown], [node_lifecycle(OPTIONS, Bugs())]
+    return Script(rules, [], actions, controllers, kubelets="ab", has_heartbeats=True, disturbed=("leases", "nodes/status"))
 
 
 def taints() -> Script:

@@ -6,16 +6,19 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     WEB,
     container,
+    node,
     nth_pod,
     owner,
     pod,
+    remove,
     report,
     scale,
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import replicas
+from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, replicas
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, Wait, create, delete, patch, racing
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
 from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import Bugs
@@ -57,6 +60,15 @@ def adoption() -> Script:
     return Script([*COUNTS, replicas.only_orphans_are_adopted], [*setup, second], actions, [controller(Bugs())])
 
 
+def scheduled_replicas() -> Script:
+    """A ReplicaSet grows beyond what its nodes have capacity for, loses a pod, and shrinks."""
+    pods = workload(REPLICA_SETS, replicas=1, template=template(nodeName="", containers=[container(cpu="2")]))
+    setup = ACCOUNT, node("a", allocatable={"cpu": "3"}), node("b", allocatable={"cpu": "2"}), pods
+    actions = scale(REPLICA_SETS, 3), remove(nth_pod(0)), scale(REPLICA_SETS, 2), Converge(1)
+    rules = *COUNTS, *placement.bindings(placement.capacity_is_kept)
+    return Script(rules, setup, actions, [controller(Bugs())], scheduler=CORRECT, disturbed=("pods", "pods/binding"))
+
+
 def replication() -> Script:
     """A ReplicationController grows and shrinks."""
     setup = ACCOUNT, workload(REPLICATION_CONTROLLERS, replicas=2, selector=WEB)
@@ -91,4 +103,4 @@ def autoscaling() -> Script:
     )
 
 
-SCRIPTS = replica_set, adoption, replication, autoscaling
+SCRIPTS = replica_set, adoption, scheduled_replicas, replication, autoscaling

@@ -1,0 +1,86 @@
+"""Services and their load balancers, call by call, in the terms of models/cloud.py."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, finalizers, is_deleted, name, namespace
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.rules.cloud import FINALIZER
+from kubeproof.impl.cloud import USER_AGENT
+from kubeproof.impl.cloud.calls import EnsureLoadBalancer, EnsureLoadBalancerDeleted
+from kubeproof.models import cloud as spec
+
+LEADER = {"c": USER_AGENT}
+
+
+class Balancers(Abstraction):
+    """Services by their names, which their load balancers have, too. No name may be used twice."""
+
+    specification, kinds = spec.cloud, ("services",)
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._leads = False
+        self._services: dict[str, Object | None] = {}
+        self._balancers: set[str] = set()
+
+    def leaves_out(self) -> list[str]:
+        names = [name(write.value) for write in self.writes if write.kind == "services" and write.creates]
+        is_covered = len(names) == len({*names}) and any(FINALIZER in finalizers(found) for found in self.versions("services"))
+        return [] if is_covered else ["scripts without load balancers, or that use the name of a Service twice"]
+
+    def state(self) -> Tuples:
+        protected = [key for key, service in self._services.items() if FINALIZER in finalizers(service)]
+        return {
+            spec.leads: [(USER_AGENT,)] * self._leads,
+            spec.present: unary(key for key, service in self._services.items() if service),
+            spec.deleting: unary(key for key, service in self._services.items() if is_deleted(service)),
+            spec.finalizer: unary(protected),
+            spec.protected: [(USER_AGENT, key) for key in protected],
+            spec.balancer: unary(self._balancers),
+            spec.creating: (),
+        }
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        if step.name == CRASH:
+            yield "stop", LEADER
+        if step.name == CRASH or not self._leads:
+            self._leads = True
+            yield "start", LEADER
+        match step.cause:
+            case Write() as write:
+                yield from self._of_service(write)
+            case EnsureLoadBalancer(service):
+                yield "request_balancer", LEADER | {"s": service}
+                yield "lose_request" if step.name == ERROR else "create_balancer", LEADER | {"s": service}
+                if step.name != ERROR:
+                    self._balancers.add(service)
+            case EnsureLoadBalancerDeleted(service) if step.name != ERROR:
+                self._balancers.discard(service)
+                yield "delete_balancer", LEADER | {"s": service}
+
+    def _of_service(self, write: Write) -> Iterator[Proposal]:
+        key = f"{namespace(write.value)}/{name(write.value)}"
+        self._services[key], service = write.new, {"s": key}
+        had_finalizer, has_finalizer = (FINALIZER in finalizers(value) for value in (write.old, write.new))
+        if write.creates:
+            yield "create_service", service
+        if write.deletes:
+            yield "delete_service", service
+        if has_finalizer and not had_finalizer:
+            yield "add_finalizer", LEADER | service
+        if had_finalizer and not has_finalizer:
+            # The cloud has confirmed that there is no load balancer. If there still is one, the state shows it.
+            yield from (("delete_balancer", LEADER | service), ("remove_finalizer", LEADER | service))
+
+
+BALANCERS = of_scripts(Balancers)

@@ -1,0 +1,76 @@
+"""The bindings of one scheduler, in the terms of models/conditional_binding.py.
+
+Bindings of Kubernetes name no version of their node. A scheduler that is alone needs none, as it counts its own bindings: each
+must be one that a scheduler could request which has just read the node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import has_ended, node_of, uid
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import is_binding
+from kubeproof.models import conditional_binding as spec
+
+
+class ConditionalBinding(Abstraction):
+    """Pods by their UIDs. A pod that has ended counts as deleted."""
+
+    specification, kinds = spec.conditional_binding, ("pods",)
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._shares: dict[str, Share] = {}
+        self._deleted: set[str] = set()
+        self._read: set[str] = set()
+
+    def leaves_out(self) -> list[str]:
+        is_covered = any(map(is_binding, self.writes)) and has_whole_processors(self.versions("pods"))
+        return [] if is_covered else ["scripts without bindings, or with pods that request a part of a processor"]
+
+    def state(self) -> Tuples:
+        return {
+            spec.bound: [(pod, share.node) for pod, share in self._shares.items()],
+            spec.share: self._shares.items(),
+            spec.deleted: unary(self._deleted),
+            spec.reads: [(SCHEDULER, pod) for pod in self._read],
+            spec.requested: (),
+            spec.unchanged: (),
+        }
+
+    def fixed(self) -> Elements:
+        return {spec.Unit: [unit for share in self._shares.values() for unit in share.units]}
+
+    def rigid(self, elements: Elements) -> Tuples:
+        shares = elements[spec.Share]
+        return {spec.node: [(share, share.node) for share in shares], spec.has: [(h, unit) for h in shares for unit in h.units]}
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        if not isinstance(write := step.what, Write):
+            return
+        pod = uid(write.value)
+        taken = {other: share for other, share in self._shares.items() if other not in self._deleted}
+        if pod in taken and (write.new is None or has_ended(write.new)):
+            self._deleted.add(pod)
+            self._read.discard(pod)
+            yield from (("delete", {"p": pod}), ("observe_deletion", {"s": SCHEDULER, "p": pod}))
+        elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
+            share = self._shares[pod] = share_for(write.value, node, taken)
+            self._read |= {other for other, its in taken.items() if its.node == share.node}
+            yield "read", {"s": SCHEDULER, "n": share.node}
+            yield from (("request", {"s": SCHEDULER, "p": pod, "h": share}), ("bind", {"p": pod, "h": share}))
+
+
+CONDITIONAL_BINDING = of_scripts(ConditionalBinding)

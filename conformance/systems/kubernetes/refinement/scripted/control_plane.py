@@ -1,0 +1,179 @@
+"""A ReplicaSet and the scheduler together, in the terms of models/control_plane.py.
+
+Each decision is explained as that of a leader which has observed all writes. Fewer replicas take effect when all informers have
+caught up. No request of a process is applied after its crash, which is what a fencing token ensures: its successor takes over.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import is_active, node_of, uid
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.processes import MANAGER, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import is_binding
+from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.models import control_plane as spec
+
+SERVER, OWNER = "kube-apiserver", "the ReplicaSet"
+BIRTH, BINDING, REMOVAL = "birth", "binding", "removal"
+NOWHERE = Share("", ())
+
+Process = tuple[str, int]
+"""A role, with the number of crashes before the start."""
+Version = tuple[str, str]
+"""What happens to the pod with a UID."""
+
+
+class Places(NamedTuple):
+    """What an assignment gives to a pod."""
+
+    pod: str
+    replica: int
+    share: Share
+
+
+class ControlPlane(Abstraction):
+    """Pods by their UIDs. A pod counts as removed when it is no longer active."""
+
+    specification, kinds = spec.control_plane, ("replicasets", "pods")
+    constants = {spec.controllers.symbol: MANAGER, spec.schedulers.symbol: SCHEDULER}  # noqa: RUF012
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._replicas = self._wanted = 0
+        self._leaders: dict[str, Process] = {}
+        self._senders: dict[Version, Process] = {}
+        self._written: set[Version] = set()
+        self._sees: dict[Process, set[Version]] = {}
+        self._awaits: dict[Process, set[Version]] = {}
+        self._shares: dict[str, Share] = {}
+
+    def leaves_out(self) -> list[str]:
+        pods = [write for write in self.writes if write.kind == "pods"]
+        is_alone = {write.actor for write in pods if write.creates} == {"replicaset-controller"}
+        is_covered = is_alone and len({*map(uid, self.versions("replicasets"))}) == 1 and any(map(is_binding, pods))
+        return (
+            []
+            if is_covered and has_whole_processors(self.versions("pods"))
+            else ["scripts with other pods than those of one ReplicaSet, which are scheduled and request whole processors"]
+        )
+
+    def state(self) -> Tuples:
+        return {
+            spec.wanted: product([OWNER], range(self._wanted)),
+            spec.written: unary(self._written),
+            spec.cached: product([SERVER], self._written),
+            spec.started: unary(self._sees),
+            spec.leads: unary(self._leaders.values()),
+            spec.fenced: unary(self._sees.keys() - self._leaders.values()),
+            spec.sees: [(process, version) for process, versions in self._sees.items() for version in versions],
+            spec.awaits: [(process, version) for process, versions in self._awaits.items() for version in versions],
+            spec.in_flight: (),
+            spec.unanswered: (),
+        }
+
+    def fixed(self) -> Elements:
+        return {
+            spec.Pod: [*self._shares],
+            spec.Version: [*product((BIRTH, BINDING, REMOVAL), self._shares)],
+            spec.ReplicaSet: [OWNER],
+            spec.Replica: range(len(self._shares) + 1),
+            spec.Share: [*self._shares.values()],
+            spec.Node: [share.node for share in self._shares.values()],
+            spec.Unit: [unit for share in self._shares.values() for unit in share.units],
+            spec.Role: [MANAGER, SCHEDULER],
+        }
+
+    def rigid(self, elements: Elements) -> Tuples:
+        pods, versions = elements[spec.Pod], elements[spec.Version]
+        places = [(assignment, its) for assignment in elements[spec.Assignment] for its in assignment]
+        return {
+            spec.birth: [(pod, (BIRTH, pod)) for pod in pods],
+            spec.removal: [(pod, (REMOVAL, pod)) for pod in pods],
+            spec.binds: [((BINDING, pod), pod) for pod in pods],
+            spec.target: [(version, self._shares[version[1]].node) for version in versions],
+            spec.sender: [(version, self._senders.get(version, (MANAGER, 0))) for version in versions],
+            spec.role: [(process, process[0]) for process in elements[spec.Process]],
+            spec.owned: product(pods, [OWNER]),
+            spec.replica: [(assignment, its.pod, its.replica) for assignment, its in places],
+            spec.share: [(assignment, its.pod, its.share) for assignment, its in places],
+            spec.node: [(share, share.node) for share in elements[spec.Share]],
+            spec.has: [(share, unit) for share in elements[spec.Share] for unit in share.units],
+        }
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        for role in sorted({MANAGER, SCHEDULER} - self._leaders.keys()):
+            yield from self._begin("start", (role, 0))
+        if isinstance(write := step.what, Write) and write.kind == "pods":
+            yield from self._of_pod(write, step)
+        elif isinstance(write, Write):
+            self._replicas = size(write.new)
+            yield from (("scale_up", {"o": OWNER, "x": replica}) for replica in range(self._wanted, self._replicas))
+            self._wanted = max(self._wanted, self._replicas)
+        elif step.name == CAUGHT_UP:
+            yield from (("scale_down", {"o": OWNER, "x": replica}) for replica in range(self._replicas, self._wanted))
+            self._wanted = self._replicas
+        elif step.name == CRASH:
+            role, crashes = self._leaders[step.process]
+            yield "stop", {"w": (role, crashes)}
+            yield from self._begin("take_over", (role, crashes + 1))
+        elif step.name == ERROR and isinstance(step.cause, Request) and step.cause.method == "POST" and step.process == MANAGER:
+            pod = f"rejected {len(self._shares)}"
+            yield from (self._create(pod), ("reject", {"w": self._leaders[MANAGER], "v": (BIRTH, pod)}))
+
+    def _begin(self, action: str, process: Process) -> Iterator[Proposal]:
+        self._leaders[process[0]], self._sees[process], self._awaits[process] = process, {*self._written}, {*self._written}
+        yield from ((action, {"w": process}), ("relist", {"w": process, "a": SERVER}))
+
+    def _of_pod(self, write: Write, step: Step) -> Iterator[Proposal]:
+        pod = uid(write.value)
+        if write.old is None:
+            yield self._create(pod)
+            yield from self._applied((BIRTH, pod))
+        elif is_binding(write) and (node := step.objects.get("nodes", node_of(write.new))):
+            self._shares[pod] = share_for(write.value, node, {other: self._shares[other] for other in self._present()})
+            self._senders[BINDING, pod] = self._leaders[SCHEDULER]
+            yield "bind", {"w": self._leaders[SCHEDULER], "p": pod, "v": (BINDING, pod), "m": self._assignment(self._present())}
+            yield from self._applied((BINDING, pod))
+        elif is_active(write.old) and not (write.new and is_active(write.new)):
+            yield "delete", {"p": pod}
+            yield from self._observed((REMOVAL, pod))
+
+    def _create(self, pod: str) -> Proposal:
+        self._shares[pod], self._senders[BIRTH, pod] = NOWHERE, self._leaders[MANAGER]
+        return "create", {"w": self._leaders[MANAGER], "o": OWNER, "p": pod, "m": self._assignment([*self._present(), pod])}
+
+    def _present(self) -> list[str]:
+        return [pod for pod in self._shares if (BIRTH, pod) in self._written and (REMOVAL, pod) not in self._written]
+
+    def _assignment(self, counted: list[str]) -> tuple[Places, ...]:
+        return tuple([Places(pod, counted.index(pod) if pod in counted else 0, share) for pod, share in self._shares.items()])
+
+    def _applied(self, version: Version) -> Iterator[Proposal]:
+        sender = self._senders[version]
+        self._awaits[sender].add(version)
+        yield from (("write", {"v": version}), ("respond", {"w": sender, "v": version}), *self._observed(version))
+
+    def _observed(self, version: Version) -> Iterator[Proposal]:
+        self._written.add(version)
+        yield "server_observe", {"a": SERVER, "v": version}
+        for process in self._leaders.values():
+            self._sees[process].add(version)
+            yield "watch_event", {"w": process, "a": SERVER, "v": version}
+
+
+CONTROL_PLANE = of_scripts(ControlPlane)

@@ -1,0 +1,78 @@
+"""The renewals of Leases, and a node controller that crashes, in the terms of models/nodes.py.
+
+A node counts as evicted when it is declared unreachable. The controller is supposed to observe each renewal at once, so a stale
+cache excuses nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from fractions import Fraction
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import condition, name
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.rules.nodes import GRACE_S
+from kubeproof.models import nodes as spec
+
+
+class Nodes(Abstraction):
+    """Nodes by their names. No guard needs an earlier renewal, so each is an element only in its own step."""
+
+    specification, kinds = spec.nodes, ("leases", "nodes")
+    constants = {spec.grace.symbol: Fraction(GRACE_S), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._now, self._leads = Fraction(START), False
+        self._heard = dict.fromkeys(map(name, self.versions("leases")), self._now)
+        self._evicted: set[str] = set()
+
+    def leaves_out(self) -> list[str]:
+        return [] if self._heard else ["scripts without heartbeats"]
+
+    def state(self) -> Tuples:
+        return {
+            spec.leads: [()] * self._leads,
+            spec.evicted: unary(self._evicted),
+            spec.silence: [(node, self._now - time) for node, time in self._heard.items()],
+        }
+
+    def beforehand(self) -> Tuples:
+        return {spec.stored: ()}
+
+    def rigid(self, elements: Elements) -> Tuples:
+        return {
+            spec.node: [(node, node) for node in elements[spec.Renewal]],
+            spec.length: [(seconds, seconds) for seconds in elements[spec.Passage]],
+        }
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        passage, self._now = Fraction(step.time) - self._now, Fraction(step.time)
+        if passage:
+            yield "time_passes", {"p": passage}
+        if step.name == CRASH:
+            yield "stop", {}
+        if step.name == CRASH or not self._leads:
+            self._leads, self._heard = True, dict.fromkeys(self._heard, self._now)
+            yield "start", {}
+        if not isinstance(write := step.what, Write):
+            return
+        node = name(write.value)
+        if write.kind == "leases":
+            self._heard[node] = self._now
+            yield from (("renew", {"r": node}), ("observe", {"r": node}))
+        elif condition(write.old, "Ready").get("status") != condition(write.new, "Ready").get("status") == "Unknown":
+            self._evicted.add(node)
+            yield "evict", {"n": node}
+
+
+NODES = of_scripts(Nodes)

@@ -1,0 +1,103 @@
+"""The ReplicaSets and pods of a Deployment with the strategy Recreate, in the terms of models/rolling_update.py.
+
+That specification waits for the pods of a reduced ReplicaSet, which only this strategy does. A pod is present until it has ended.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+    unary,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.conformance.systems.kubernetes.scripted.fields import at, controller, has_ended, uid
+from kubeproof.conformance.systems.kubernetes.scripted.history import Write
+from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
+from kubeproof.models import rolling_update as spec
+
+
+class RollingUpdate(Abstraction):
+    """There are as many places as the Deployment ever has replicas."""
+
+    specification, kinds = spec.rolling_update, ("replicasets", "pods")
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._all_places = range(max(map(size, self.versions("deployments")), default=0))
+        self._given: set[tuple[str, int]] = set()
+        self._observed: set[tuple[str, int]] = set()
+        self._owners: dict[str, str] = {}
+        self._places: dict[str, int] = {}
+        """The place of each pod that is present."""
+
+    def leaves_out(self) -> list[str]:
+        strategies = {(uid(found), found["spec"]["strategy"]["type"]) for found in self.versions("deployments")}
+        return (
+            []
+            if [type_ for _, type_ in strategies] == ["Recreate"]
+            else ["scripts without exactly one Deployment that recreates"]
+        )
+
+    def state(self) -> Tuples:
+        return {
+            spec.given: self._given,
+            spec.observed: self._observed,
+            spec.present: unary(self._places),
+            spec.place: self._places.items(),
+        }
+
+    def fixed(self) -> Elements:
+        return {spec.ReplicaSet: [*self._owners.values()], spec.Pod: [*self._owners]}
+
+    def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
+        return {spec.owner: self._owners.items()}
+
+    def follow(self, step: Step) -> Iterator[Proposal]:
+        if isinstance(write := step.what, Write):
+            yield from self._of_pod(write) if write.kind == "pods" else self._of_replica_set(write)
+
+    def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
+        owner = uid(write.value)
+        for _ in range(size(write.old), size(write.new)):
+            place = min({*self._all_places} - {taken for _, taken in self._given}, default=0)
+            self._given.add((owner, place))
+            yield "grow", {"o": owner, "x": place}
+        for place in self._places_of(owner)[: max(0, size(write.old) - size(write.new))]:
+            self._given.remove((owner, place))
+            yield "shrink", {"o": owner, "x": place}
+        if at(write.value, "status", "observedGeneration") == write.value["metadata"]["generation"]:
+            yield self._observe(owner)
+
+    def _of_pod(self, write: Write) -> Iterator[Proposal]:
+        pod, owner = uid(write.value), controller(write.value)
+        if write.creates:
+            self._owners[pod], self._places[pod] = owner, min(self._free(owner), default=0)
+            yield from (self._observe(owner), ("create", {"p": pod, "x": self._places[pod]}))
+        elif pod in self._places and (write.new is None or has_ended(write.new)):
+            del self._places[pod]
+            yield "delete", {"p": pod}
+            displaced = [other for other, place in self._places.items() if (self._owners[other], place) not in self._given]
+            for other, place in zip(
+                [other for other in displaced if self._owners[other] == owner], self._free(owner), strict=False
+            ):
+                self._places[other] = place
+                yield "rearrange", {"p": other, "x": place}
+
+    def _observe(self, owner: str) -> Proposal:
+        self._observed = {pair for pair in self._observed if pair[0] != owner} | {(owner, x) for x in self._places_of(owner)}
+        return "observe", {"o": owner}
+
+    def _places_of(self, owner: str) -> list[int]:
+        return sorted(place for holder, place in self._given if holder == owner)
+
+    def _free(self, owner: str) -> list[int]:
+        return [place for place in self._places_of(owner) if place not in self._places.values()]
+
+
+ROLLING_UPDATE = of_scripts(RollingUpdate)

@@ -1,0 +1,34 @@
+"""Divides the processors of nodes among their pods, for specifications in which a node is a set of units."""
+
+from __future__ import annotations
+
+from math import ceil
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, name, uid
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import request
+
+
+class Share(NamedTuple):
+    """Some processors of a node, by their numbers."""
+
+    node: str
+    processors: tuple[int, ...]
+
+    @property
+    def units(self) -> list[tuple[str, int]]:
+        """The processors, as elements that differ from those of other nodes."""
+        return [(self.node, number) for number in self.processors]
+
+
+def has_whole_processors(pods: list[Object]) -> bool:
+    """Whether no pod requests a part of a processor."""
+    return all(request(pod, "cpu").denominator == 1 for pod in pods)
+
+
+def share_for(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
+    """Return the processors for a pod, beside those that are taken by UID. If too few are free, it gets some of the others."""
+    used = {unit for other, share in taken.items() if other != uid(pod) for unit in share.units}
+    numbers = range(int(amount(at(node, "status", "allocatable", "cpu"))))
+    free_first = sorted(numbers, key=lambda number: (name(node), number) in used)
+    return Share(name(node), tuple(free_first[: ceil(request(pod, "cpu"))]))

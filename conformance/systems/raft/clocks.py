@@ -1,0 +1,160 @@
+"""Three members of impl/raft whose clocks tick together, with CheckQuorum, and one fault.
+
+All other explorations of Raft have events in place of ticks. Here the members count ticks themselves, and all messages of a tick
+are delivered before the next one. Members cannot be copied, so a state is a position in the execution with one fault.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.explore.system import Event, Model, Property, Step
+from kubeproof.impl.raft import Config, ConfState, MemoryStorage, Message, RawNode, Snapshot, StateType
+
+IDS = 1, 2, 3
+"""The first one has the shortest timeout, and so it is the first leader."""
+ELECTION_TICKS = 3
+TICKS = 4 * ELECTION_TICKS + 1
+
+
+class Fault(NamedTuple):
+    """Before a tick, a member restarts, or the links between some members are cut for good."""
+
+    name: str
+    tick: int
+    restarts: int = 0
+    cut: frozenset[frozenset[int]] = frozenset()
+
+
+def _faults(tick: int) -> Iterator[Fault]:
+    yield from (Fault(f"restart {member}", tick, restarts=member) for member in (1, 2))
+    yield Fault("cut 1 from 3", tick, cut=frozenset([frozenset([1, 3])]))
+    yield Fault("isolate 1", tick, cut=frozenset([frozenset([1, 2]), frozenset([1, 3])]))
+
+
+class Standing(NamedTuple):
+    """The term of a member, and whether it leads."""
+
+    term: int = 0
+    leads: bool = False
+
+
+class Turn(NamedTuple):
+    """A member has handled a message, or else a tick."""
+
+    member: int
+    received: Message | None
+    before: Standing
+    after: Standing
+    sent: tuple[Message, ...]
+
+
+class Position(NamedTuple):
+    """The members after so many ticks of the execution with a fault."""
+
+    fault: Fault = Fault("none", TICKS)
+    ticks: int = 0
+    members: tuple[Standing, ...] = (Standing(),) * len(IDS)
+
+
+class Member:
+    """A node with its storage."""
+
+    def __init__(self, id_: int) -> None:
+        self._id, self._storage = id_, MemoryStorage()
+        self._storage.apply_snapshot(Snapshot(1, 1, ConfState(IDS)))
+        self.restart()
+
+    @property
+    def standing(self) -> Standing:
+        """The present term and role."""
+        return Standing(self._node.raft.term, self._node.raft.state is StateType.StateLeader)
+
+    def restart(self) -> None:
+        """Start from what is stored."""
+        timing: dict[str, Any] = {"election_tick": ELECTION_TICKS, "heartbeat_tick": 1, "check_quorum": True}
+        self._node = RawNode(Config(id=self._id, storage=self._storage, draw_election_timeout=self._timeout, **timing))
+
+    def handle(self, message: Message | None) -> Turn:
+        """Handle a message or a tick, and store what must be stored."""
+        before, sent = self.standing, list[Message]()
+        if message is None:
+            self._node.tick()
+        else:
+            self._node.step(message)
+        while self._node.has_ready():
+            ready = self._node.ready()
+            self._storage.append(ready.entries)
+            self._storage.set_hard_state(self._node.raft.hard_state())
+            sent += ready.messages
+            self._node.advance()
+        return Turn(self._id, message, before, self.standing, tuple(sent))
+
+    def _timeout(self, least: int) -> int:
+        return least + (0, 2, 1)[self._id - 1]  # 3 campaigns before 2 would, so that 2 must ignore it or vote
+
+
+def execution(fault: Fault) -> Iterator[list[Turn]]:
+    """Yield the turns of each tick."""
+    members = {id_: Member(id_) for id_ in IDS}
+    for tick in range(TICKS):
+        if tick == fault.tick and fault.restarts:
+            members[fault.restarts].restart()
+        turns = [member.handle(None) for member in members.values()]
+        messages = deque(message for turn in turns for message in turn.sent)
+        while messages:
+            message = messages.popleft()
+            if tick < fault.tick or {message.from_, message.to} not in fault.cut:
+                turns.append(members[message.to].handle(message))
+                messages += turns[-1].sent
+        yield turns
+
+
+class Clocks:
+    """The system. Its one component is the whole cluster."""
+
+    @cached_property
+    def _executions(self) -> dict[Fault, list[list[Turn]]]:
+        # A leader checks its quorum once in an election timeout, so a fault comes at each tick of that period.
+        faults = [fault for tick in range(ELECTION_TICKS + 1, 2 * ELECTION_TICKS + 1) for fault in _faults(tick)]
+        return {fault: [*execution(fault)] for fault in (Position().fault, *faults)}
+
+    def turns(self, state: Position) -> list[list[Turn]]:
+        """Return the turns of each tick that has led to a state."""
+        return self._executions[state.fault][: state.ticks]
+
+    def initial(self) -> tuple[Position]:
+        """Return the state before the first tick."""
+        return (Position(),)
+
+    def events(self, _component: int, state: Any) -> Iterator[Event]:
+        """Yield the next tick, also after each fault that may come before it."""
+        if state.ticks < TICKS:
+            yield Event("tick", state.fault)
+        if state.ticks < state.fault.tick:
+            yield from (Event(fault.name, fault) for fault in self._executions if fault.tick == state.ticks)
+
+    def step(self, _component: int, state: Any, event: Event) -> Step:
+        """Let all clocks tick, and deliver all messages."""
+        assert isinstance(event.argument, Fault)
+        last = {turn.member: turn.after for turn in self._executions[event.argument][state.ticks]}
+        return Step(Position(event.argument, state.ticks + 1, tuple([last[id_] for id_ in IDS])))
+
+    def receive(self, _component: int, _state: Any, _message: system.Message) -> None:
+        """There are no other components."""
+
+
+def _steps_down(state: Position) -> bool:
+    is_overdue = len(state.fault.cut) == len(IDS) - 1 and state.ticks >= state.fault.tick + 2 * ELECTION_TICKS
+    return not (is_overdue and state.members[0].leads)
+
+
+def model() -> Model:
+    """Build the model."""
+    steps_down = Property("steps_down_in_time", "A leader without a quorum steps down within two election timeouts.", _steps_down)
+    succeeded = Property("a_successor", "Another member leads.", lambda state: any(other.leads for other in state.members[1:]))
+    return Model(Clocks(), ("cluster",), messages_max=0, always=(steps_down,), sometimes=(succeeded,))

@@ -1,0 +1,108 @@
+"""The ticks of members with clocks (../clocks.py), in the terms of models/lease_reads.py.
+
+A step is a tick with all its messages. Known of a member: its term, whether it leads, and the ticks since it has answered a
+heartbeat or restarted. So it may vote, also for itself, only an election timeout after that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import combinations
+from typing import Any
+
+from kubeproof.conformance.explore.system import Model, Transition
+from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
+from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.once import Alike
+from kubeproof.conformance.systems.raft.clocks import ELECTION_TICKS, IDS, TICKS, Clocks, Position, Turn
+from kubeproof.impl.raft import MessageType
+from kubeproof.models import lease_reads as spec
+from kubeproof.models.raft import Node, Quorum, Term
+
+TICK = "tick"
+QUORUMS = [frozenset(members) for members in combinations(IDS, len(IDS) // 2 + 1)]
+WORLD = World(
+    universes={Node: IDS, Quorum: QUORUMS, Term: range(TICKS // ELECTION_TICKS + 2), spec.Passage: [TICK]},
+    rigid={spec.member: {(member, quorum) for quorum in QUORUMS for member in quorum}},
+    values={
+        spec.election_timeout.symbol: {(): ELECTION_TICKS},
+        spec.lease_timeout.symbol: {(): ELECTION_TICKS},
+        spec.clock_ratio.symbol: {(): 1},
+        spec.ticks: {(TICK, member): 1 for member in IDS},
+    },
+)
+
+Proposal = tuple[str, dict[str, Any]]
+
+
+def leaves_out(model: Model) -> list[str]:
+    """Return what of a model cannot be judged."""
+    return [] if isinstance(model.system, Clocks) else ["other systems than raft-clocks"]
+
+
+def read(model: Model, taken: Iterable[Transition]) -> Reading:
+    """Return all ticks."""
+    assert isinstance(model.system, Clocks)
+    first = First(_known(model.system, Position()), frozenset())
+    return Reading(WORLD, [first], [*taken], partial(_abstract, model.system, Alike()))
+
+
+def _abstract(clocks: Clocks, alike: Alike[Known], taken: Transition) -> Abstract:
+    _, before, _, (after, *_) = taken
+    assert isinstance(before, Position)
+    assert isinstance(after, Position)
+    turns = clocks.turns(after)[-1]
+    restarts = [("restart", {"n": after.fault.restarts})] if after.fault.restarts and after.fault.tick == before.ticks else []
+    proposals = [*restarts, ("time_passes", {"p": TICK}), *_proposals(turns)]
+    calls = tuple([Call(name, tuple(arguments.items())) for name, arguments in proposals])
+    heartbeats = [arguments["m"] for name, arguments in proposals if name == "send_heartbeat"]
+    contents: Values = {
+        spec.heartbeat_from: {(heartbeat,): heartbeat[0] for heartbeat in heartbeats},
+        spec.heartbeat_term: {(heartbeat,): heartbeat[1] for heartbeat in heartbeats},
+    }
+    known = _known(clocks, before)
+    known.close(spec.heartbeat_sent, ())  # those of earlier ticks are no elements
+    return Abstract(
+        alike(known), frozenset(), calls, alike(_known(clocks, after)), frozenset(), {spec.Heartbeat: heartbeats}, contents
+    )
+
+
+def _known(clocks: Clocks, state: Position) -> Known:
+    known, heard = Known(), dict.fromkeys(IDS, 0)
+    for tick, turns in enumerate(clocks.turns(state)):
+        if tick == state.fault.tick and state.fault.restarts:
+            heard[state.fault.restarts] = tick
+        heard |= {turn.member: tick + 1 for turn in turns if _sends(turn, MessageType.MsgHeartbeatResp)}
+    for member, standing in zip(IDS, state.members, strict=True):
+        known.close(spec.left, (member,), *range(standing.term))
+        known.assign(spec.since_heard, (member,), state.ticks - heard[member])
+        if standing.leads:
+            known.set(spec.leader, (member, standing.term), True)
+    return known
+
+
+def _proposals(turns: Sequence[Turn]) -> Iterator[Proposal]:
+    """Yield the actions of a tick. A heartbeat is named by its leader and term."""
+    for turn in turns:
+        member, term = turn.member, turn.after.term
+        own, sender = {"n": member, "t": term}, turn.received.from_ if turn.received else member
+        if term > turn.before.term:
+            yield "update_term", own
+        if _sends(turn, MessageType.MsgVote) or _sends(turn, MessageType.MsgVoteResp):
+            yield "grant_vote", own
+        if turn.after.leads and not turn.before.leads:
+            yield "become_leader", own | {"q": frozenset([member, sender])}
+        if _sends(turn, MessageType.MsgHeartbeat):
+            yield "send_heartbeat", own | {"m": (member, term)}
+        if turn.received and _sends(turn, MessageType.MsgHeartbeatResp):
+            yield "receive_heartbeat", {"n": member, "m": (sender, turn.received.term)}
+        if turn.received and turn.received.type is MessageType.MsgHeartbeatResp and turn.after.leads:
+            yield "receive_answer", own | {"k": sender, "m": (member, turn.received.term)}
+
+
+def _sends(turn: Turn, type_: MessageType) -> bool:
+    return any(message.type is type_ and not message.reject for message in turn.sent)
+
+
+LEASE_READS = RefinementMap(spec.lease_reads, leaves_out, read)
