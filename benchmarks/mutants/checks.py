@@ -49,7 +49,7 @@ def _violation(judge: Callable[[Limits], Result]) -> str:
 
 def _explored(path: Path) -> str:
     """Another number of states, a missing witness and a missing violation do not count: they may be harmless."""
-    result, scenario = explore(path.stem, (), Limits()), load(path.stem)
+    result, scenario = verify.explore_smallest(path.stem, Limits()), load(path.stem)
     if result.verdict is not Verdict.VIOLATED or scenario.expected is Verdict.VIOLATED:
         return ""
     if result.property in (NOT_AS_PINNED, NOT_WITNESSED):

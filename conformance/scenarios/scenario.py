@@ -78,6 +78,11 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Return the number of states that is pinned for this size."""
         return next((each.states for each in self.distinct if each.size == self.size), None)
 
+    def smallest(self) -> Scenario:
+        """Return the scenario at the pinned size that has the fewest states."""
+        pinned = min(self.distinct, key=lambda each: each.states, default=None)
+        return self if pinned is None else msgspec.structs.replace(self, size=pinned.size)
+
     def expects(self, verdict: Verdict, broken: str | None) -> bool:
         """Whether this is the expected outcome. Without a `property`, a violation of any property is expected."""
         return verdict is self.expected and (verdict is not Verdict.VIOLATED or self.property in (None, broken))

@@ -18,13 +18,14 @@ from kubeproof.conformance.catalogue import simulation_of
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
+from kubeproof.conformance.run.collector import collecting_seldom
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.ahead import Ahead
-from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import load, shipped
 from kubeproof.conformance.scenarios.track_record import left_out
 from kubeproof.conformance.systems.raft.interaction import run_file
@@ -74,14 +75,15 @@ def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None =
 
     After an interruption, the next run goes on with the proofs and explorations that were not finished.
     """
-    yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
-    yield "proofs", proven_specifications(limits, executor)
-    yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
-    yield "recordings of real components", real_recordings(REAL, limits, executor)
-    yield "explorations", explored_scenarios(limits, executor)
-    if nodes := [name for name in OF_NODES if left_out(load(name)) is None]:
-        yield "nodes of other libraries", map(Ahead("exploration", _explored_scenario, nodes, limits, executor), nodes)
-    yield "simulations", simulations(seeds, limits, executor)
+    with collecting_seldom():
+        yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
+        yield "proofs", proven_specifications(limits, executor)
+        yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
+        yield "recordings of real components", real_recordings(REAL, limits, executor)
+        yield "explorations", explored_scenarios(limits, executor)
+        if nodes := [name for name in OF_NODES if left_out(load(name)) is None]:
+            yield "nodes of other libraries", map(Ahead("exploration", _explored_scenario, nodes, limits, executor), nodes)
+        yield "simulations", simulations(seeds, limits, executor)
 
 
 def skipped() -> str | None:
@@ -185,8 +187,14 @@ def explored_scenarios(limits: Callable[[], Limits], executor: Executor | None) 
     yield taken_actions(results)
 
 
+def explore_smallest(name: str, limits: Limits) -> Result:
+    """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
+    scenario = load(name).smallest()
+    return explore_scenario(name, scenario, limits, How(refines=tuple(scenario.refines)))
+
+
 def _explored_scenario(name: str, limits: Limits) -> Result:
-    result = explore(name, (), limits)
+    result = explore_smallest(name, limits)
     if result.verdict is Verdict.UNKNOWN:
         return result
     verdict = Verdict.HOLDS if result.details["as_expected"] else Verdict.VIOLATED

@@ -5,3 +5,4 @@ expected: holds
 refines: [raft, membership]
 distinct:
   - {size: {}, states: 230804}
+  - {size: {candidates: 2, fragile: 1}, states: 51396}

@@ -5,3 +5,4 @@ expected: holds
 refines: [raft]
 distinct:
   - {size: {}, states: 1217641}
+  - {size: {candidates: 2}, states: 343123}

@@ -5,3 +5,4 @@ expected: holds
 refines: [raft, membership]
 distinct:
   - {size: {}, states: 34921}
+  - {size: {candidates: 2}, states: 11111}

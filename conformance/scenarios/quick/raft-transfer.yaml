@@ -7,3 +7,4 @@ expected: holds
 refines: [raft]
 distinct:
   - {size: {}, states: 113714}
+  - {size: {candidates: 1}, states: 66673}

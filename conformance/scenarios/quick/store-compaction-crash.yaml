@@ -5,3 +5,4 @@ expected: holds
 refines: [mvcc]
 distinct:
   - {size: {}, states: 49072}
+  - {size: {proposals: 2}, states: 4932}

@@ -6,3 +6,4 @@ expected: holds
 refines: [mvcc]
 distinct:
   - {size: {}, states: 10480}
+  - {size: {crashes: 0}, states: 3380}

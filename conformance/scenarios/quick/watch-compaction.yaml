@@ -5,3 +5,4 @@ expected: holds
 refines: [watch]
 distinct:
   - {size: {}, states: 9992}
+  - {size: {members: 1}, states: 1134}
