@@ -47,9 +47,9 @@ def evict(admission: Admission, target: Target, request: Request, context: Conte
     if not pod["metadata"].get("deletionTimestamp") and pod["status"].get("phase") not in FREE:
         yield from _ask_budget(pod, target, context)
     if not context.dry_run:
-        pod = yield from _announce(target, options, context.now)
-        if options.resource_version is not None:
-            options = options._replace(resource_version=pod["metadata"]["resourceVersion"])
+        announced = yield from _announce(target, options, context.now)
+        if announced and options.resource_version is not None:
+            options = options._replace(resource_version=announced["metadata"]["resourceVersion"])
     yield from delete(target, options, admission, context)
     return 201, CREATED
 
@@ -118,15 +118,15 @@ def _too_many(cause: str, retry_after: int = 0) -> ApiError:
     return ApiError(429, "TooManyRequests", message, causes=causes, retry_after=retry_after)
 
 
-def _announce(target: Target, options: DeleteOptions, now: str) -> Operation[Object]:
-    """Say in the status of the pod why it is deleted."""
+def _announce(target: Target, options: DeleteOptions, now: str) -> Operation[Object | None]:
+    """Say in the status of the pod why it is deleted. Returns None if the pod does not meet the preconditions."""
     while True:
         pod = yield from read(target)
         if options.resource_version not in (None, pod["metadata"]["resourceVersion"]) or options.uid not in (
             None,
             pod["metadata"]["uid"],
         ):
-            return pod  # the deletion is going to reject it
+            return None  # the deletion is going to reject it
         status = pod["status"] | {"conditions": list(pod["status"].get("conditions") or ())}
         set_condition(status, EVICTED, now)
         try:
