@@ -1,6 +1,6 @@
-# A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Another is deleted while it adopts.
+# A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Others are deleted or replaced as they adopt.
 system: scripted
 options: {script: adoption, races: true, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 1000}
+  - {size: {}, states: 1355}

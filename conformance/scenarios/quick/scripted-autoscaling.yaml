@@ -1,6 +1,6 @@
 # The load of an autoscaled ReplicaSet rises beyond maxReplicas and falls below minReplicas, by several metrics.
 system: scripted
-options: {script: autoscaling, errors: true}
+options: {script: autoscaling}
 expected: holds
 distinct:
-  - {size: {}, states: 714}
+  - {size: {}, states: 92}

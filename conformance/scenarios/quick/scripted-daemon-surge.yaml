@@ -4,4 +4,4 @@ options: {script: daemon-surge, delays: true}
 expected: holds
 refines: [filters]
 distinct:
-  - {size: {}, states: 245}
+  - {size: {}, states: 259}

@@ -4,4 +4,4 @@ options: {script: reclaiming, delays: true, errors: true}
 expected: holds
 refines: [volume_binding]
 distinct:
-  - {size: {}, states: 283}
+  - {size: {}, states: 402}

@@ -1,7 +1,7 @@
-# A Deployment with the strategy Recreate gets another image. Its old pods take time to end. Then it shrinks.
+# A Deployment with the strategy Recreate gets another image. Its old pods take time to end. Then it shrinks, and is rolled back.
 system: scripted
 options: {script: recreation, delays: true}
 expected: holds
 refines: [surge, rolling_update]
 distinct:
-  - {size: {}, states: 266}
+  - {size: {}, states: 516}

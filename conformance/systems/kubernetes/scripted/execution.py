@@ -14,7 +14,16 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes import sentences
-from kubeproof.conformance.systems.kubernetes.scripted.history import CLOUD, CONVERGED, History, Objects, Rule, Write
+from kubeproof.conformance.systems.kubernetes.scripted.history import (
+    CLOUD,
+    CONVERGED,
+    FORBIDDEN,
+    History,
+    Objects,
+    Outcome,
+    Rule,
+    Write,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
 from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Change, Converge, Script, Send, Wait
 from kubeproof.conformance.systems.kubernetes.scripted.server import Api, actor_of
@@ -146,7 +155,7 @@ class Execution:
         match action:
             case Send():
                 for make in action.requests:
-                    self._send_as_user(make(self.history.objects))
+                    self._send_as_user(make(self.history.objects), is_forbidden=action.is_forbidden)
             case Wait():
                 self._note("wait", f"{action.seconds:g} s begin to pass")
                 self._pass(action.seconds)
@@ -160,15 +169,18 @@ class Execution:
                 self._note(CONVERGED, "the cluster has converged", CONVERGED)
                 self._is_converging = False
 
-    def _send_as_user(self, request: Request) -> None:
+    def _send_as_user(self, request: Request, *, is_forbidden: bool) -> None:
         read, self.history.read = self.history.read, len(self.history.writes)
+        transactions = len(self._api.transactions)
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
-        if response.code >= 400:
-            rejected = sentences.of_request(request, response)
-            assert rejected is not None
+        if response.code >= 400 or is_forbidden:
+            said = sentences.of_request(request, response)
+            assert said is not None
             assert not self._is_setup, response.body["message"]
-            self._note("rejection", sentences.sentence("user", [rejected]))
+            outcome = Outcome(request, response.code, len(self._api.transactions) > transactions)
+            name = "rejection" if response.code >= 400 else "acceptance"
+            self._note(name, sentences.sentence("user", [said]), FORBIDDEN * is_forbidden, outcome)
 
     def _recover(self, connections: Sequence[Connection]) -> None:
         for connection in connections:

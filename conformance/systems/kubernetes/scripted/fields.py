@@ -95,6 +95,12 @@ def is_healthy(pod: Object | None) -> bool:
     return not is_deleted(pod) and has(pod, "Ready")
 
 
+def is_available(pod: Object | None, workload: Object, now: float) -> bool:
+    """Whether a pod has been healthy for the minReadySeconds of its workload."""
+    least_s = workload["spec"].get("minReadySeconds")
+    return is_healthy(pod) and (not least_s or seconds(condition(pod, "Ready")["lastTransitionTime"]) + least_s <= now)
+
+
 def image(pod: Object) -> str:
     """Return the image of the first container of a pod or a template, which tells the templates of a script apart."""
     return str(pod["spec"]["containers"][0]["image"])

@@ -17,8 +17,9 @@ from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.node import Machine
 
 DEFAULT = "default"
-CLOUD, CONVERGED = "cloud", "converged"
-"""What rules are checked on, besides the writes of a kind: a change in the cloud, and the state in which nothing is due."""
+CLOUD, CONVERGED, FORBIDDEN = "cloud", "converged", "forbidden"
+"""What rules are checked on, besides the writes of a kind: a change in the cloud, the state in which nothing is due, and the
+Outcome of a request that must not change anything."""
 
 
 class Objects:
@@ -95,6 +96,14 @@ class Write(NamedTuple):
     def body(self) -> Any:
         """The body of the request."""
         return json.loads(self.request.body or "{}")
+
+
+class Outcome(NamedTuple):
+    """A request, with the status code of its response, and whether it has changed the store."""
+
+    request: Request
+    code: int
+    has_written: bool
 
 
 @dataclass(slots=True)

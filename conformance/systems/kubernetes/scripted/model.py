@@ -68,7 +68,9 @@ class Executions:
         """There are no messages."""
 
     def describe(self, state: Position) -> str:
-        """Return the step that has led to a state."""
+        """Return the step that has led to a state. The states of the setup have negative numbers."""
+        if state.steps < 0:
+            return next((step.sentence for step in self.setup.steps[: state.steps][-1:]), "the store is empty")
         return self.steps(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
 
 

@@ -22,6 +22,11 @@ from kubeproof.impl.client.requests import (
 HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 WEB = {"app": "web"}
 DRIVER = "disk.example.com"
+HOLD = {"finalizers": ["example.com/hold"]}
+"""Metadata with a finalizer that no controller knows."""
+CLUSTER_ROLES = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterroles")
+LIMIT_RANGES = Resource("/api/v1", "limitranges")
+PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
 ACCOUNT = create(SERVICE_ACCOUNTS, "default")
 """Pods need it."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History, Objects, Rule
@@ -16,7 +17,8 @@ from kubeproof.impl.scheduler.configuration import Configuration
 
 CLUSTER_WIDE = (
     *("nodes", "namespaces", "persistentvolumes", "storageclasses", "priorityclasses", "clusterroles"),
-    *("csinodes", "csidrivers", "volumeattachments"),
+    *("csinodes", "csidrivers", "volumeattachments", "runtimeclasses", "clusterrolebindings"),
+    *(f"{kind}admission{plural}" for kind in ("validating", "mutating") for plural in ("policies", "policybindings")),
 )
 Name = str | Callable[[Objects], str]
 """NAME or NAMESPACE/NAME, or a function that finds a generated name."""
@@ -32,6 +34,7 @@ class Send(Action):
 
     requests: tuple[Callable[[Objects], Request], ...]
     may_race: bool = False
+    is_forbidden: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,3 +116,18 @@ def together(*sends: Send) -> Send:
 def racing(*sends: Send) -> Send:
     """Return requests that may also come before any write that the action before them causes."""
     return Send(together(*sends).requests, may_race=True)
+
+
+def forbidden(*sends: Send) -> Send:
+    """Return requests that must not change anything: each must be rejected, unless it is a dry run."""
+    return Send(together(*sends).requests, is_forbidden=True)
+
+
+def as_user(name: str, *sends: Send) -> Send:
+    """Return requests of a user who has only the permissions that roles grant."""
+
+    def request(make: Callable[[Objects], Request], objects: Objects) -> Request:
+        made = make(objects)
+        return made._replace(headers={**made.headers, "impersonate-user": name})
+
+    return Send(tuple([partial(request, make) for make in together(*sends).requests]))

@@ -6,8 +6,10 @@ import json
 from collections.abc import Callable, Sequence
 from random import Random
 
+from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write
 from kubeproof.impl.apiserver import storage
+from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import NO_BUGS
 from kubeproof.impl.apiserver.context import Context
@@ -49,7 +51,7 @@ class Api:
         for transaction in transactions:
             self._store.do(transaction, 0)
         caches = storage.run(storage.WatchCaches.start(bugs=NO_BUGS), lambda request: self._store.do(request, 0).answer)
-        self._server = ApiServer(caches, bugs=NO_BUGS)
+        self._server = ApiServer(caches, bugs=NO_BUGS, access=Access("RBAC"))
 
     def bootstrap(self) -> None:
         """Create the objects that every cluster has."""
@@ -60,7 +62,7 @@ class Api:
         return storage.run(self._server.handle(request, self._context()), lambda asked: self._respond(request, asked))
 
     def _context(self) -> Context:
-        return Context(timestamp(self._history.now), self._random)
+        return Context(timestamp(self._history.now), self._random, libraries=LIBRARIES)
 
     def _respond(self, request: Request, asked: StoreRequest) -> StoreResponse | StoreError:
         if request.method != "GET":

@@ -90,7 +90,9 @@ def of_scripts(make: type[Abstraction]) -> RefinementMap:
             assert isinstance(after, Position)
             return followed(after.faults)[len(setup) + after.steps - 1]
 
-        prepared = [(0, None, Event("set up"), Taken(Position(steps=-back))) for back in reversed(range(len(setup)))]
+        prepared = [
+            (0, Position(steps=-back - 1), Event("set up"), Taken(Position(steps=-back))) for back in reversed(range(len(setup)))
+        ]
         first = First(_known(_frozen(make(writes).state())), frozenset())
         world = World({}, {}, {symbol: {(): value} for symbol, value in make.constants.items()})
         return Reading(world, [first], [*taken], translated, prepared)

@@ -35,7 +35,9 @@ class Balancers(Abstraction):
 
     def leaves_out(self) -> list[str]:
         names = [name(write.value) for write in self.writes if write.kind == "services" and write.creates]
-        is_covered = len(names) == len({*names}) and any(FINALIZER in finalizers(found) for found in self.versions("services"))
+        is_covered = len(names) == len({*names}) and any(
+            found["spec"]["type"] == "LoadBalancer" for found in self.versions("services")
+        )
         return [] if is_covered else ["scripts without load balancers, or that use the name of a Service twice"]
 
     def state(self) -> Tuples:

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     node_of,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.scripted.history import FORBIDDEN, History, Objects, Outcome, Write, converged, on
 
 KINDS = "configmaps", "pods", "replicasets"
 
@@ -140,3 +140,10 @@ def pods_are_admissible(write: Write, history: History) -> bool | None:
     priority = at(objects.get("priorityclasses", spec["priorityClassName"]), "value") if "priorityClassName" in spec else 0
     has_account = objects.get("serviceaccounts", spec["serviceAccountName"], within) is not None
     return is_within and not (is_privileged and is_guarded) and has_account and spec["priority"] == priority
+
+
+@on(FORBIDDEN)
+def forbidden_requests_fail(outcome: Outcome, _history: History) -> bool:
+    """A request that a limit, a quota, a role, a policy or a budget forbids is rejected. A dry run changes nothing."""
+    is_dry = "dryRun" in outcome.request.query or b"dryRun" in outcome.request.body
+    return not outcome.has_written if is_dry else outcome.code >= 400

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from math import inf
+
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     Object,
     at,
@@ -91,6 +93,62 @@ def jobs_end_as_counted(write: Write, history: History) -> bool | None:
     return is_counted and (bool(has_reason) or failed == status.get("failed", 0) > spec["backoffLimit"])
 
 
+def _action(job: Object, pod: Object) -> str:
+    """Return the action of the first rule of the podFailurePolicy that the exit code of a failed pod matches."""
+    codes = {
+        status["name"]: at(status, "state", "terminated", "exitCode") for status in items(pod, "status", "containerStatuses")
+    }
+    for rule in items(job, "spec", "podFailurePolicy", "rules"):
+        wanted = rule["onExitCodes"]
+        relevant = [code for container, code in codes.items() if code and wanted.get("containerName", container) == container]
+        if any((code in wanted["values"]) == (wanted["operator"] == "In") for code in relevant):
+            return str(rule["action"])
+    return "Count"
+
+
+def _lost_indexes(job: Object, pods: list[Object]) -> set[str]:
+    """Return the indexes that have failed for good."""
+    failures = [(labels(pod).get(INDEX, ""), _action(job, pod)) for pod in _in_phase(pods, "Failed")]
+    limit = job["spec"].get("backoffLimitPerIndex", inf)
+    return {index for index, action in failures if action == "FailIndex" or failures.count((index, "Count")) > limit}
+
+
+def _verdicts(job: Object, pods: list[Object], now: float) -> set[str]:
+    """Return the conditions with which a Job may end after these pods. Lists of indexes have no ranges."""
+    spec, succeeded, lost = job["spec"], _in_phase(pods, "Succeeded"), _lost_indexes(job, pods)
+    actions = [_action(job, pod) for pod in _in_phase(pods, "Failed")]
+    started = seconds(job["status"]["startTime"]) if "startTime" in job["status"] else now
+    has_failed = (
+        "FailJob" in actions
+        or len(actions) - actions.count("Ignore") > spec["backoffLimit"]
+        or now - started >= spec.get("activeDeadlineSeconds", inf)
+        or len(lost) > spec.get("maxFailedIndexes", inf)
+        or bool(lost and len(lost) + len(succeeded) >= spec["completions"])
+    )
+    has_succeeded = len(succeeded) >= spec.get("completions", 1)
+    for rule in items(spec, "successPolicy", "rules"):
+        wanted = rule["succeededIndexes"].split(",")
+        has_succeeded |= sum(labels(pod)[INDEX] in wanted for pod in succeeded) >= rule.get("succeededCount", len(wanted))
+    return {verdict for verdict, is_so in (("Failed", has_failed), ("Complete", has_succeeded)) if is_so}
+
+
+@on("jobs")
+def jobs_end_for_a_reason(write: Write, history: History) -> bool | None:
+    """A Job fails or succeeds only as its limits, its deadline and its policies say."""
+    targets = ("FailureTarget", "Failed"), ("SuccessCriteriaMet", "Complete")
+    new = {verdict for target, verdict in targets if has(write.new, target) and not has(write.old, target)}
+    return new <= _verdicts(write.value, _ever(history, uid(write.value)), history.now) if new else None
+
+
+@on("pods")
+def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
+    """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index."""
+    if not (versions := _started(write, history)):
+        return None
+    job, pods = versions[0], history.recent[0].controlled("pods", uid(versions[0]))
+    return not _verdicts(job, pods, history.now) and labels(write.value).get(INDEX) not in _lost_indexes(job, pods)
+
+
 @converged
 def jobs_end(history: History) -> bool:
     """Each Job has ended, and has taken its finalizer from all pods."""
@@ -109,11 +167,13 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
 
 @on("jobs")
 def schedules_are_kept(write: Write, history: History) -> bool | None:
-    """A CronJob that is not suspended starts one Job for a time that has come, beside an active one only if it allows that."""
+    """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and beside an active one
+    only if it allows that."""
     if write.actor != CRON_JOBS or not write.creates:
         return None
     job, versions = write.value, history.versions("cronjobs", controller(write.value))
-    is_due = seconds(job["metadata"]["annotations"]["batch.kubernetes.io/cronjob-scheduled-timestamp"]) <= history.now
+    late_s = history.now - seconds(job["metadata"]["annotations"]["batch.kubernetes.io/cronjob-scheduled-timestamp"])
+    is_due = 0 <= late_s <= versions[0]["spec"].get("startingDeadlineSeconds", inf)
     times = sum(other.kind == "jobs" and other.creates and name(other.value) == name(job) for other, _ in history.writes)
     # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
     statuses = [other.value["status"] for other, _ in history.writes if other.kind == "cronjobs"]
@@ -125,11 +185,14 @@ def schedules_are_kept(write: Write, history: History) -> bool | None:
 
 @on("jobs")
 def running_jobs_stay(write: Write, history: History) -> bool | None:
-    """A CronJob deletes a Job only to replace it, or if it has more finished Jobs than its history may have."""
+    """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have."""
     if write.actor != CRON_JOBS or not write.deletes:
         return None
     specs = [found["spec"] for found in history.versions("cronjobs", controller(write.value))]
     if not _is_finished(write.value):
         return any(spec["concurrencyPolicy"] == "Replace" for spec in specs)
-    left = sum(has(job, "Complete") for job in history.objects.controlled("jobs", controller(write.value)))
-    return bool(left >= specs[-1]["successfulJobsHistoryLimit"])
+    end, limit = (
+        ("Complete", "successfulJobsHistoryLimit") if has(write.value, "Complete") else ("Failed", "failedJobsHistoryLimit")
+    )
+    left = [job for job in history.objects.controlled("jobs", controller(write.value)) if has(job, end)]
+    return bool(len(left) >= specs[-1][limit]) and all(name(job) > name(write.value) for job in left)

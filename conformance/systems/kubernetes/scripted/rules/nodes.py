@@ -1,4 +1,4 @@
-"""Rules about nodes: silence, taints, evictions, address ranges, and the containers of their machines."""
+"""Rules about nodes: silence, taints, evictions and address ranges."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     Object,
-    amount,
     at,
     condition,
     has,
     has_ended,
     is_deleted,
     items,
+    labels,
     name,
     node_of,
     seconds,
@@ -24,10 +24,16 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ZONE
 
 NODES = "node-controller"
 GRACE_S, EVICTION_PERIOD_S, QUARANTINE_S = 50, 10, 40
 """The defaults of kube-controller-manager: --node-monitor-grace-period, 1 / --node-eviction-rate, and that of podgc."""
+STARTUP_S, SECONDARY_PERIOD_S, UNHEALTHY = 60, 100, 0.55
+"""Those of --node-startup-grace-period, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
+LARGE, ENDED_MAX = 4, 2
+"""What scripts choose as --large-cluster-size-threshold and --terminated-pod-gc-threshold."""
+COLLECTOR = "pod-garbage-collector"
 
 
 def _ready(node: Object | None) -> str:
@@ -47,11 +53,13 @@ def _since(history: History, is_so: Callable[[Objects], bool]) -> float:
 
 @on("nodes")
 def only_silent_nodes_are_unknown(write: Write, history: History) -> bool | None:
-    """A node is declared unreachable only if it has not renewed its Lease for the grace period."""
-    if _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
+    """A node is declared unreachable only if it has not renewed its Lease for the grace period. A new one has longer."""
+    if write.actor != NODES or _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
         return None
     lease = history.objects.get("leases", name(write.value), "kube-node-lease")
-    return lease is not None and history.now - seconds(lease["spec"]["renewTime"]) > GRACE_S
+    if lease is None:
+        return history.now - seconds(write.value["metadata"]["creationTimestamp"]) > STARTUP_S
+    return history.now - seconds(lease["spec"]["renewTime"]) > GRACE_S
 
 
 @on("nodes")
@@ -63,6 +71,28 @@ def evictions_are_slow(write: Write, history: History) -> bool | None:
     is_down = any(_ready(node) != "True" for node in history.versions("nodes", uid(write.value)))
     has_ready = any(_ready(node) == "True" for state in history.recent for node in state.all("nodes"))
     return is_down and has_ready and all(history.now - time > EVICTION_PERIOD_S - 1 for time in earlier)
+
+
+@on("nodes")
+def zones_limit_evictions(write: Write, history: History) -> bool | None:
+    """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one."""
+    if not _is_tainted(write):
+        return None
+    zone = labels(write.value).get(ZONE)
+    nodes = [node for node in history.objects.all("nodes") if labels(node).get(ZONE) == zone]
+    down = sum(_ready(node) != "True" for node in nodes)
+    period_s: float = EVICTION_PERIOD_S
+    if 2 < down < len(nodes) and down >= UNHEALTHY * len(nodes):
+        period_s = SECONDARY_PERIOD_S if len(nodes) > LARGE else inf
+    earlier = [time for other, time in history.writes[:-1] if _is_tainted(other) and labels(other.value).get(ZONE) == zone]
+    return _ready(write.old) != "True" and period_s < inf and all(history.now - time > period_s - 1 for time in earlier)
+
+
+@on("nodes")
+def foreign_taints_stay(write: Write, _history: History) -> bool | None:
+    """The node controller removes no taint of a user."""
+    foreign = [taint for taint in items(write.old, "spec", "taints") if "kubernetes.io/" not in taint["key"]]
+    return all(taint in items(write.new, "spec", "taints") for taint in foreign) if foreign and write.actor == NODES else None
 
 
 @converged
@@ -79,21 +109,36 @@ def evicted_for_a_taint(write: Write, history: History) -> bool | None:
     """A pod is evicted, with its grace period, only for a NoExecute taint of its node that it does not tolerate any longer."""
     if write.actor != NODES or not write.deletes:
         return None
-    pod = write.value
+    is_due = any(_has_outstayed(write.value, state, history) for state in history.fresh)
+    return bool(at(write.new, "metadata", "deletionGracePeriodSeconds")) and is_due
 
-    def is_over(taint: Object) -> bool:
-        tolerated = [toleration.get("tolerationSeconds", inf) for toleration in tolerations(pod, taint)]
-        tainted_s = _since(history, lambda state: bool(taints(state.get("nodes", node_of(pod)), "NoExecute")))
-        return bool(tainted_s >= min(tolerated, default=0))
 
-    found = [taint for state in history.fresh for taint in taints(state.get("nodes", node_of(pod)), "NoExecute")]
-    return bool(at(write.new, "metadata", "deletionGracePeriodSeconds")) and any(map(is_over, found))
+def _has_outstayed(pod: Object, objects: Objects, history: History) -> bool:
+    """Whether a pod's node has had NoExecute taints for longer than the pod tolerates one of them."""
+    tainted_s = _since(history, lambda state: bool(taints(state.get("nodes", node_of(pod)), "NoExecute")))
+    matching = [tolerations(pod, taint) for taint in taints(objects.get("nodes", node_of(pod)), "NoExecute")]
+    return any(tainted_s >= min((one.get("tolerationSeconds", inf) for one in its), default=0) for its in matching)
+
+
+@converged
+def intolerant_pods_are_evicted(history: History) -> bool:
+    """No pod stays on a node for longer than it tolerates any of its NoExecute taints."""
+    return all(is_deleted(pod) or not _has_outstayed(pod, history.objects, history) for pod in history.objects.all("pods"))
+
+
+@on("pods")
+def ended_pods_are_kept(write: Write, history: History) -> bool | None:
+    """Of the pods that have ended on their own, only the oldest beyond the threshold are collected."""
+    if write.actor != COLLECTOR or not write.deletes or history.objects.get("nodes", node_of(write.value)) is None:
+        return None
+    left = [pod["metadata"]["creationTimestamp"] for pod in history.objects.all("pods") if has_ended(pod) and not is_deleted(pod)]
+    return len(left) >= ENDED_MAX and min(left) >= write.value["metadata"]["creationTimestamp"]
 
 
 @on("pods")
 def only_stranded_pods_are_collected(write: Write, history: History) -> bool | None:
     """A pod is removed by force only if it has ended, if its node is gone, or if it is terminating and no kubelet will end it."""
-    if write.actor != "pod-garbage-collector" or write.old is None or has_ended(write.old):
+    if write.actor != COLLECTOR or write.old is None or has_ended(write.old):
         return None
     node = node_of(write.old)
     if is_deleted(write.old):
@@ -108,23 +153,3 @@ def ranges_are_disjoint(write: Write, history: History) -> bool | None:
     """No two nodes have overlapping ranges of pod addresses."""
     ranges = [ip_network(cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")]
     return not any(one.overlaps(other) for one, other in combinations(ranges, 2)) if write.actor == NODES else None
-
-
-@on("pods")
-def containers_end_first(write: Write, history: History) -> bool | None:
-    """A kubelet removes a pod, or reports its end, only when its containers have ended, and only a pod that was deleted."""
-    if write.actor != "kubelet" or not (write.request.method == "DELETE" or has_ended(write.value)):
-        return None
-    is_running = any(pod.uid == uid(write.value) for pod in history.machines[node_of(write.value)].running(history.now))
-    return not is_running and not write.deletes
-
-
-@on("pods")
-def machines_have_capacity(write: Write, history: History) -> bool | None:
-    """The pods whose containers run on a machine request no more processors than its node has."""
-    if write.actor != "kubelet":
-        return None
-    running = {pod.uid for pod in history.machines[node_of(write.value)].running(history.now)}
-    pods = {uid(other.value): other.value for other, _ in history.writes if uid(other.value) in running}
-    used = sum(amount(at(pod["spec"]["containers"][0], "resources", "requests", "cpu")) for pod in pods.values())
-    return used <= amount(at(history.objects.get("nodes", node_of(write.value)), "status", "allocatable", "cpu"))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     Object,
+    controller,
     finalizers,
     is_deleted,
     items,
@@ -19,9 +20,14 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import History, O
 COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
 KINDS = "configmaps", "secrets"
 FOREGROUND = "foregroundDeletion"
+FOREIGN = "example.com/"
+"""The beginning of finalizers and API groups that no controller knows."""
 
 
 def _owner(objects: Objects, reference: Object) -> Object | None:
+    """Return an owner. Nobody can tell that one of an unknown kind is gone, so it counts as present."""
+    if reference["apiVersion"].startswith(FOREIGN):
+        return {"metadata": {}}
     return objects.with_uid(f"{reference['kind'].lower()}s", reference["uid"])
 
 
@@ -89,7 +95,23 @@ def only_deleted_namespaces_are_emptied(write: Write, history: History) -> bool 
 @on("namespaces")
 def namespaces_end_empty(write: Write, history: History) -> bool | None:
     """A namespace is removed only when it has no objects."""
-    return None if write.new else not history.objects.within(name(write.value))
+    return None if write.new or write.actor == "user" else not history.objects.within(name(write.value))
+
+
+@on("namespaces", "persistentvolumeclaims", "persistentvolumes", "pods", "services")
+def foreign_finalizers_stay(write: Write, _history: History) -> bool | None:
+    """A controller removes no finalizer of another."""
+    before, after = ({*finalizers(value), *items(value, "spec", "finalizers")} for value in (write.old, write.new))
+    foreign = {finalizer for finalizer in before if finalizer.startswith(FOREIGN)}
+    return foreign <= after if foreign and write.actor != "user" else None
+
+
+@on("pods", "replicasets", "jobs")
+def deleted_owners_create_nothing(write: Write, history: History) -> bool | None:
+    """A workload that is being deleted creates no pod, ReplicaSet or Job."""
+    if not write.creates or not controller(write.value):
+        return None
+    return any(not is_deleted(_owner(state, owners(write.value)[0])) for state in history.recent)
 
 
 @on("secrets")
@@ -123,6 +145,8 @@ def roles_aggregate_what_they_select(history: History) -> bool:
     for role in roles:
         selectors = items(role, "aggregationRule", "clusterRoleSelectors")
         selected = [other for other in roles if any(selects(selector, labels(other)) for selector in selectors)]
-        if selectors and {*map(repr, items(role, "rules"))} != {repr(rule) for other in selected for rule in other["rules"]}:
+        if selectors and {*map(repr, items(role, "rules"))} != {
+            repr(rule) for other in selected for rule in items(other, "rules")
+        }:
             return False
     return True

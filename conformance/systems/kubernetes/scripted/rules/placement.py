@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     amount,
     at,
     claims,
+    controller,
     has_ended,
     is_deleted,
     items,
@@ -166,6 +167,8 @@ def volumes_are_usable(pod: Object, node: Object, objects: Objects) -> bool:
         volume = objects.get(VOLUMES, bound_volume(claim))
         if claim is None or volume is None or is_deleted(claim):
             return False
+        if name(claim).startswith(f"{name(pod)}-") and controller(claim) != uid(pod):  # an ephemeral volume of another pod
+            return False
         is_in_zone = labels(volume).get(zone) in (None, labels(node).get(zone))
         is_shared = any(name(claim) in claims(other) for other in placed(objects, pod))
         if not is_in_zone or not _is_among(node, at(volume, "spec", "nodeAffinity", "required")):
@@ -173,6 +176,7 @@ def volumes_are_usable(pod: Object, node: Object, objects: Objects) -> bool:
         if is_shared and claim["spec"]["accessModes"] == ["ReadWriteOncePod"]:
             return False
     others = {claim for other in _neighbours(pod, node, objects) for claim in claims(other)}
+    others |= {name(found) for found in objects.all("volumeattachments") if found["spec"]["nodeName"] == name(node)}
     limits = [driver["allocatable"]["count"] for driver in items(objects.get("csinodes", name(node)), "spec", "drivers")]
     return {*claims(pod)} <= others or all(len({*claims(pod), *others}) <= limit for limit in limits)
 
@@ -206,6 +210,18 @@ def _is_ours(pod: Object) -> bool:
 def only_own_pods_are_bound(write: Write, _history: History) -> bool | None:
     """The scheduler binds only pods that name it, and have no scheduling gate."""
     return _is_ours(write.value) if is_binding(write) else None
+
+
+@on("pods")
+def nominations_are_respected(write: Write, history: History) -> bool | None:
+    """A pod is bound to a node only if it also fits beside the pods of at least its priority that are nominated for it."""
+    pod, objects = write.value, history.objects
+    if not is_binding(write) or not (node := objects.get("nodes", node_of(pod))):
+        return None
+    for other in objects.all("pods"):
+        if at(other, "status", "nominatedNodeName") == name(node) and other["spec"]["priority"] >= pod["spec"]["priority"]:
+            objects = objects.after(write._replace(new=other | {"spec": other["spec"] | {"nodeName": name(node)}}))
+    return capacity_is_kept(pod, node, objects) and anti_affinity_is_kept(pod, node, objects)
 
 
 @converged

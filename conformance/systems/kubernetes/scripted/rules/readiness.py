@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from math import inf
+
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     Object,
     controller,
@@ -23,10 +25,18 @@ def covered(objects: Objects, budget: Object) -> list[Object]:
     return [pod for pod in pods if selects(budget["spec"].get("selector"), labels(pod))]
 
 
-def needed(objects: Objects, budget: Object) -> int:
-    """Return how many pods a disruption budget must keep healthy."""
-    spec, owning = budget["spec"], {*map(controller, covered(objects, budget))}
-    expected = sum(found["spec"]["replicas"] for found in objects.all("replicasets") if uid(found) in owning)
+def _workload(objects: Objects, pod: Object) -> Object | None:
+    """Return the Deployment of a pod, or its ReplicaSet if that belongs to none."""
+    replica_set = objects.with_uid("replicasets", controller(pod))
+    return objects.with_uid("deployments", controller(replica_set)) if controller(replica_set) else replica_set
+
+
+def needed(objects: Objects, budget: Object) -> float:
+    """Return how many pods a disruption budget must keep healthy: all, if the workload of one is gone."""
+    spec, workloads = budget["spec"], [_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
+    if None in workloads:
+        return inf
+    expected = sum({uid(found): found["spec"]["replicas"] for found in workloads if found}.values())
     if "minAvailable" in spec:
         return pods_of(spec["minAvailable"], expected, rounds_up=True)
     return int(expected - pods_of(spec["maxUnavailable"], expected, rounds_up=True))

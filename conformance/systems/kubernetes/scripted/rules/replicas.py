@@ -1,4 +1,4 @@
-"""Rules about ReplicaSets, Deployments and autoscalers."""
+"""Rules about ReplicaSets and Deployments."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     has_ended,
     image,
     is_active,
+    is_available,
     is_deleted,
     is_healthy,
     labels,
@@ -105,12 +106,13 @@ def surge_is_kept(write: Write, history: History) -> bool | None:
 
 @on("pods")
 def enough_stay_available(write: Write, history: History) -> bool | None:
-    """A rolling update deletes a ready pod only if replicas - maxUnavailable others are ready."""
+    """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available."""
     if write.actor not in SETS or not write.deletes or not is_healthy(write.old):
         return None
     owner = _deployment(write.value, history)
-    least = min(limits(deployment)[0] for deployment in history.versions("deployments", owner))
-    return sum(map(is_healthy, _pods(history.objects, owner))) >= least
+    versions = history.versions("deployments", owner)
+    least = min(limits(deployment)[0] for deployment in versions)
+    return sum(is_available(pod, versions[0], history.now) for pod in _pods(history.objects, owner)) >= least
 
 
 @on("pods")
@@ -145,12 +147,3 @@ def rollouts_complete(history: History) -> bool:
         [*map(image, _pods(history.objects, uid(found)))] == [image(found["spec"]["template"])] * found["spec"]["replicas"]
         for found in history.objects.all("deployments")
     )
-
-
-@on("replicasets")
-def autoscalers_keep_their_range(write: Write, history: History) -> bool | None:
-    """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone."""
-    if write.actor != "horizontal-pod-autoscaler":
-        return None
-    specs = [found["spec"] for state in history.recent for found in state.all("horizontalpodautoscalers")]
-    return size(write.old) > 0 and any(spec["minReplicas"] <= size(write.new) <= spec["maxReplicas"] for spec in specs)

@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     at,
     claims,
     is_deleted,
+    items,
     labels,
     name,
     node_of,
@@ -15,6 +16,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write, on
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ZONE
+from kubeproof.impl.cloud.provisioner import DRIVER
 
 VOLUMES, CLAIMS = "persistentvolumes", "persistentvolumeclaims"
 
@@ -78,3 +81,32 @@ def claims_in_use_stay(write: Write, history: History) -> bool | None:
     if write.new is not None:
         return None
     return any(all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh)
+
+
+@on(VOLUMES)
+def disks_suit_their_claim(write: Write, history: History) -> bool | None:
+    """A provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the class allows.
+    If the class waits for a pod, it is the zone of the selected node."""
+    if not write.creates or write.actor == "user":
+        return None
+    volume, objects = write.value, history.objects
+    claim = history.versions(CLAIMS, claimant(volume))[-1]
+    class_ = objects.get("storageclasses", claim["spec"]["storageClassName"]) or {}
+    (zone,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"]
+    allowed = [term["matchLabelExpressions"][0]["values"] for term in items(class_, "allowedTopologies")]
+    selected = objects.get("nodes", at(claim, "metadata", "annotations", "volume.kubernetes.io/selected-node") or "")
+    is_near = labels(selected).get(ZONE) == zone or class_["volumeBindingMode"] == "Immediate"
+    is_own = class_["provisioner"] == write.actor and class_["reclaimPolicy"] == volume["spec"]["persistentVolumeReclaimPolicy"]
+    is_only = sum(claimant(other) == uid(claim) for other in objects.all(VOLUMES)) == 1
+    is_possible = claim["spec"]["accessModes"] == ["ReadWriteOnce"] and all(zone in zones for zones in allowed)
+    return is_own and is_only and is_near and is_possible and satisfies(volume, claim)
+
+
+@on(VOLUMES)
+def disks_are_changed_safely(write: Write, history: History) -> bool | None:
+    """A driver changes only its own volumes. It never shrinks one, and deletes none that is attached."""
+    if write.old is None or write.actor == "user" or not (write.deletes or write.actor == "external-resizer"):
+        return None
+    old, new = (amount(value["spec"]["capacity"]["storage"]) for value in (write.old, write.value))
+    attached = [at(found, "spec", "source", "persistentVolumeName") for found in history.objects.all("volumeattachments")]
+    return write.old["spec"]["csi"]["driver"] == DRIVER and new >= old and not (write.deletes and name(write.old) in attached)

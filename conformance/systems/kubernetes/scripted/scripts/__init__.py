@@ -2,20 +2,23 @@
 
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import (
     api,
+    autoscalers,
     cloud,
     deployments,
     identities,
     jobs,
+    kubelets,
     nodes,
     ownership,
     readiness,
     replica_sets,
+    restrictions,
     scheduler,
     volumes,
 )
 
-SCRIPTS = {
-    script.__name__.replace("_", "-"): script
-    for module in (api, replica_sets, deployments, identities, jobs, readiness, ownership, nodes, volumes, cloud, scheduler)
-    for script in module.SCRIPTS
-}
+MODULES = (
+    *(api, restrictions, replica_sets, autoscalers, deployments, identities, jobs),
+    *(readiness, ownership, nodes, kubelets, volumes, cloud, scheduler),
+)
+SCRIPTS = {script.__name__.replace("_", "-"): script for module in MODULES for script in module.SCRIPTS}

@@ -6,6 +6,9 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    HOLD,
+    LIMIT_RANGES,
+    PRIORITY_CLASSES,
     container,
     metadata_of,
     namespace,
@@ -20,10 +23,7 @@ from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, PODS, REPLIC
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.resource_quota import resource_quota
 
-HOLD = ["example.com/hold"]
 ATOMIC = api.preconditions_are_kept, api.no_update_is_lost, api.deletions_wait
-LIMIT_RANGES = Resource("/api/v1", "limitranges")
-PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
 
 
 def _label(resource: Resource, name: str, key: str) -> Send:
@@ -56,7 +56,7 @@ def updates() -> Script:
         *(new, racing(new)),
         *(patch(CONFIG_MAPS, "map", metadata=_named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
         *(delete(CONFIG_MAPS, "map", preconditions=_named(CONFIG_MAPS, "map", "uid")), racing(*again), new),
-        *(delete(CONFIG_MAPS, "map"), racing(patch(CONFIG_MAPS, "map", metadata={"finalizers": HOLD}))),
+        *(delete(CONFIG_MAPS, "map"), racing(patch(CONFIG_MAPS, "map", metadata=HOLD))),
         *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(_label(CONFIG_MAPS, "map", "last"))),
     ]
     return Script(ATOMIC, [create(CONFIG_MAPS, "map", data={"first": "0"})], actions)
@@ -71,7 +71,7 @@ def subresources() -> Script:
 
     eviction = {"metadata": {"name": "one"}, "deleteOptions": {"preconditions": _named(PODS, "one", "uid")}}
     setup = [ACCOUNT, *map(pod, ("one", "two", "three")), pod("gated", schedulingGates=[{"name": "wait"}])]
-    setup += [pod("held", metadata={"finalizers": HOLD}), workload(REPLICA_SETS)]
+    setup += [pod("held", metadata=HOLD), workload(REPLICA_SETS)]
     actions = [
         *(bind("one", "a"), racing(bind("one", "b"))),
         *(bind("two", "a"), racing(remove("two"), pod("two"))),
@@ -84,7 +84,7 @@ def subresources() -> Script:
         *(
             delete(PODS, "one"),
             patch(PODS, "one", metadata={"deletionTimestamp": None}),
-            patch(PODS, "one", metadata={"finalizers": HOLD}),
+            patch(PODS, "one", metadata=HOLD),
         ),
         send("PATCH", REPLICA_SETS, "web", {"spec": {"replicas": 3}}, "/scale", "application/merge-patch+json"),
         racing(_label(REPLICA_SETS, "web", "first")),

@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, claim, node, pod, remove, uses, volume
-from kubeproof.conformance.systems.kubernetes.scripted.rules import cloud
+from collections.abc import Callable
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import at
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, claim, node, pod, remove, uses, volume
+from kubeproof.conformance.systems.kubernetes.scripted.rules import cloud, placement
+from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import (
+    claims_get_their_own_volume,
+    data_is_retained,
+    disks_are_changed_safely,
+    disks_suit_their_claim,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
     Converge,
@@ -17,10 +27,13 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
-from kubeproof.impl.client.requests import NODES, SERVICES
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import CONTROLLERS
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES, STORAGE_CLASSES
 from kubeproof.impl.cloud import node_lifecycle, services, volumes
 from kubeproof.impl.cloud import routes as route_controller
-from kubeproof.impl.cloud.resources import Instance, Route
+from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
+from kubeproof.impl.cloud.resources import Disk, Instance, Route
 
 
 def _cloud_has(sentence: str, **resources: object) -> Change:
@@ -75,21 +88,85 @@ def instances() -> Script:
 
 
 def disks() -> Script:
-    """A pod moves to another node with its disk, while the old node is unreachable for a while."""
+    """A pod moves to another node with its disk, while the old node is unreachable for a while. Another disk is not free."""
     setup = (
         ACCOUNT,
         node("a"),
         node("b"),
         volume("disk"),
         claim("data", volumeName="disk"),
+        _cloud_has("an administrator attaches a disk to another instance", disks=(Disk("taken", "c"),)),
+        *(volume("taken"), claim("taken", volumeName="taken")),
         pod("old", nodeName="a", volumes=uses("data")),
     )
     actions = [
-        *(pod("new", nodeName="b", volumes=uses("data")), _ready("a", "Unknown"), Converge(), remove("old"), Converge(2)),
-        *(_ready("a", "True"), Wait(1), Converge(2)),
+        *(
+            pod("new", nodeName="b", volumes=uses("data")),
+            delete(PODS, "old"),
+            _ready("a", "Unknown"),
+            Converge(),
+            remove("old"),
+            Converge(2),
+        ),
+        *(_ready("a", "True"), Wait(1), Converge(2), pod("late", nodeName="a", volumes=uses("taken"))),
     ]
     rules = cloud.disks_have_one_node, cloud.disks_in_use_stay_attached
     return Script(rules, setup, actions, cloud_controllers=volumes.controllers, disturbed=("cloud", "volumeattachments"))
 
 
-SCRIPTS = balancers, routes, instances, disks
+def provisioning() -> Script:
+    """Disks are provisioned at once or for a pod, in zones that their classes allow. They grow, and their claims are deleted."""
+
+    def class_(name: str, driver: str = DRIVER, **fields: Any) -> Send:
+        return create(STORAGE_CLASSES, name, provisioner=driver, allowVolumeExpansion=True, **fields)
+
+    def grow(name: str, size: str) -> Send:
+        return patch(PERSISTENT_VOLUME_CLAIMS, name, spec={"resources": {"requests": {"storage": size}}})
+
+    def disk_of(name: str) -> Callable[[Objects], str]:
+        return lambda objects: at(objects.get("persistentvolumeclaims", name), "spec", "volumeName") or "absent"
+
+    second = [{"matchLabelExpressions": [{"key": ZONE, "values": ["two"]}]}]
+    setup = [
+        *(ACCOUNT, node("a", {ZONE: "one"}), node("b", {ZONE: "two"}), class_("other", "example.com/disk")),
+        *(class_("kept", reclaimPolicy="Retain", allowedTopologies=second), class_("brief")),
+        *(
+            volume("foreign", storageClassName="other", persistentVolumeReclaimPolicy="Delete"),
+            claim("foreign", storageClassName="other"),
+        ),
+        patch(PERSISTENT_VOLUMES, "foreign", metadata={"annotations": {"pv.kubernetes.io/provisioned-by": "example.com/disk"}}),
+    ]
+    classes = {
+        "later": "standard",
+        "late": "standard",
+        "unused": "standard",
+        "kept": "kept",
+        "brief": "brief",
+        "attached": "brief",
+        "waiting": "other",
+    }
+    attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": disk_of("attached")}}
+    actions = [
+        together(
+            *(claim(name, "2Gi", storageClassName=its) for name, its in classes.items()),
+            claim("shared", mode="ReadWriteMany", storageClassName="brief"),
+        ),
+        *(
+            pod("db", nodeSelector={ZONE: "one"}, volumes=uses("late", "later")),
+            create(volumes.ATTACHMENTS, "attached", spec=attachment),
+        ),
+        patch(PERSISTENT_VOLUMES, disk_of("kept"), spec={"capacity": {"storage": "9Gi"}}),
+        together(grow("kept", "3Gi"), grow("brief", "3Gi"), grow("foreign", "3Gi")),
+        *(together(*(delete(PERSISTENT_VOLUME_CLAIMS, name) for name in ("kept", "brief", "attached", "foreign"))), Converge(1)),
+    ]
+    rules = (
+        claims_get_their_own_volume,
+        disks_suit_their_claim,
+        disks_are_changed_safely,
+        data_is_retained,
+        *placement.bindings(placement.volumes_are_usable),
+    )
+    return Script(rules, setup, actions, CONTROLLERS, provisioner, CORRECT)
+
+
+SCRIPTS = balancers, routes, instances, disks, provisioning

@@ -48,14 +48,30 @@ def stuck_rollout() -> Script:
     return _script(ROLLING, *actions, replicas=4, strategy=_limits(1, 1), progressDeadlineSeconds=10)
 
 
+def slow_rollout() -> Script:
+    """Pods count only after minReadySeconds. No pod more may exist, and the percentage of unavailable ones is less than a pod."""
+    actions = Converge(6), new_image(DEPLOYMENTS, "app:2"), Wait(20)
+    return _script(ROLLING, *actions, replicas=3, strategy=_limits(0, "10%"), minReadySeconds=5)
+
+
 def recreation() -> Script:
-    """A Deployment with the strategy Recreate gets another image. Its old pods take time to end. Then it shrinks."""
+    """A Deployment with the strategy Recreate gets another image while its pods are slow to end, shrinks, and is rolled back."""
     actions = new_image(DEPLOYMENTS, "app:2"), Wait(10)
     rules = replicas.recreated_after_the_end, replicas.rollouts_complete
     slow = template("stays", terminationGracePeriodSeconds=5)
     release = Change("the machine ends the old containers", _end_containers)
     return _script(
-        rules, *actions, release, Converge(10), scale(DEPLOYMENTS, 1), replicas=2, strategy={"type": "Recreate"}, template=slow
+        rules,
+        *actions,
+        release,
+        Converge(10),
+        scale(DEPLOYMENTS, 1),
+        Converge(2),
+        new_image(DEPLOYMENTS, "stays"),
+        Wait(2),
+        replicas=2,
+        strategy={"type": "Recreate"},
+        template=slow,
     )
 
 
@@ -66,4 +82,4 @@ def _end_containers(history: History) -> None:
                 machine.release(running.uid, history.now)
 
 
-SCRIPTS = rolling_update, stuck_rollout, recreation
+SCRIPTS = rolling_update, stuck_rollout, slow_rollout, recreation

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.scripted.history import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     claim_spec,
     new_image,
     node,
+    nth_pod,
+    owner,
     remove,
     report,
     scale,
@@ -16,9 +20,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import identities, placement
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Script, Send, Wait, patch, together
+from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Script, Send, Wait, delete, patch, together
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
-from kubeproof.impl.client.requests import DAEMON_SETS, NODES, STATEFUL_SETS
+from kubeproof.impl.client.requests import DAEMON_SETS, NODES, PERSISTENT_VOLUME_CLAIMS, SERVICE_ACCOUNTS, STATEFUL_SETS
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.events import with_events
@@ -33,11 +37,17 @@ def _stateful(**spec: Any) -> Send:
 
 
 def stateful_set() -> Script:
-    """A StatefulSet grows while a pod is not ready, and shrinks again. The claims of surplus pods are to be deleted."""
+    """A StatefulSet grows and shrinks while a pod is not ready. The claims of surplus pods are to be deleted."""
     setup = ACCOUNT, _stateful(replicas=1, persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}), report("web-0")
     actions = [
         *(report("web-0", "False"), scale(STATEFUL_SETS, 3), report("web-0"), report("web-1"), report("web-2")),
-        *(scale(STATEFUL_SETS, 1), remove("web-2"), report("web-0", "False", "Failed")),
+        *(
+            report("web-0", "False"),
+            scale(STATEFUL_SETS, 1),
+            report("web-0"),
+            remove("web-2"),
+            report("web-0", "False", "Failed"),
+        ),
     ]
     rules = *ORDER, identities.claims_are_retained
     return Script(rules, setup, actions, [with_events(controller(Bugs()))], disturbed=("pods", "statefulsets"))
@@ -45,10 +55,15 @@ def stateful_set() -> Script:
 
 def partition() -> Script:
     """A StatefulSet is updated down to its partition, first to an image that is never ready. A pod below it is deleted."""
-    setup = ACCOUNT, _stateful(replicas=3, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 1}})
+    setup = (
+        ACCOUNT,
+        _stateful(
+            replicas=3, revisionHistoryLimit=0, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}
+        ),
+    )
     actions = [new_image(STATEFUL_SETS, "unready"), Wait(2), together(new_image(STATEFUL_SETS, "app:2"), remove("web-2"))]
     actions += [Wait(2), remove("web-0")]
-    rules = *ORDER, identities.partitions_keep_their_template
+    rules = *ORDER, identities.partitions_keep_their_template, identities.used_revisions_stay
     return Script(rules, setup, actions, [controller(Bugs())], kubelets="a", disturbed=["pods"])
 
 
@@ -61,7 +76,33 @@ def parallel_update() -> Script:
     )
 
 
-def _daemons(*actions: Action, **limits: int) -> Script:
+def slow_ordinals() -> Script:
+    """The pods of a StatefulSet count only after minReadySeconds. It is updated, then by a percentage, and then OnDelete."""
+
+    def updated(image: str, type_: str, rolling: object) -> Send:
+        strategy = patch(STATEFUL_SETS, "web", spec={"updateStrategy": {"type": type_, "rollingUpdate": rolling}})
+        return together(strategy, new_image(STATEFUL_SETS, image))
+
+    actions = [
+        *(workload(STATEFUL_SETS, replicas=3, minReadySeconds=5), Wait(16), new_image(STATEFUL_SETS, "app:2"), Wait(20)),
+        *(updated("app:3", "RollingUpdate", {"maxUnavailable": "50%"}), Wait(20), updated("app:4", "OnDelete", None), Wait(2)),
+    ]
+    return Script(ORDER, [ACCOUNT], actions, [controller(Bugs())], kubelets="a")
+
+
+def stateful_claims() -> Script:
+    """Pods of a StatefulSet are missing while their claims are about to go. One claim has a further owner."""
+    policy = {"whenScaled": "Delete", "whenDeleted": "Delete"}
+    setup = ACCOUNT, _stateful(replicas=1, podManagementPolicy="Parallel", persistentVolumeClaimRetentionPolicy=policy)
+    shared = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")]}
+    actions = [
+        *(scale(STATEFUL_SETS, 2), patch(PERSISTENT_VOLUME_CLAIMS, "data-web-1", metadata=shared), scale(STATEFUL_SETS, 1)),
+        *(remove("web-1"), scale(STATEFUL_SETS, 2), delete(PERSISTENT_VOLUME_CLAIMS, "data-web-0"), remove("web-0")),
+    ]
+    return Script([*ORDER, identities.claims_are_retained], setup, actions, [controller(Bugs())])
+
+
+def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
     agents = {"agent": "yes"}
     nodes = [
         *(node(name, agents) for name in "abc"),
@@ -69,9 +110,12 @@ def _daemons(*actions: Action, **limits: int) -> Script:
         node("closed", agents, taints=[{"key": "x", "effect": "NoSchedule"}]),
     ]
     pods = template(nodeName="", nodeSelector=agents)
-    setup = ACCOUNT, *nodes, workload(DAEMON_SETS, template=pods, updateStrategy={"rollingUpdate": limits})
+    spec: dict[str, Any] = {"updateStrategy": {"rollingUpdate": limits}, "minReadySeconds": ready_s, "revisionHistoryLimit": 0}
+    setup = ACCOUNT, *nodes, workload(DAEMON_SETS, template=pods, **spec), Wait(ready_s)
     rules = identities.one_daemon_per_node, identities.daemons_stay_available, *placement.bindings(placement.nodes_are_selected)
-    return Script(rules, setup, actions, [DAEMON_SET], scheduler=CORRECT, kubelets="abc", disturbed=("daemonsets", "pods"))
+    return Script(
+        [*rules, *more], setup, actions, [DAEMON_SET], scheduler=CORRECT, kubelets="abc", disturbed=("daemonsets", "pods")
+    )
 
 
 def daemon_set() -> Script:
@@ -83,7 +127,25 @@ def daemon_set() -> Script:
 
 def daemon_surge() -> Script:
     """A DaemonSet starts each new pod beside the old one, first with an image that is never ready."""
-    return _daemons(new_image(DAEMON_SETS, "unready"), new_image(DAEMON_SETS, "app:2"), maxUnavailable=0, maxSurge=1)
+    return _daemons(
+        new_image(DAEMON_SETS, "unready"), new_image(DAEMON_SETS, "app:2"), Wait(5), ready_s=4, maxUnavailable=0, maxSurge=1
+    )
 
 
-SCRIPTS = stateful_set, partition, parallel_update, daemon_set, daemon_surge
+def slow_daemons() -> Script:
+    """A DaemonSet with minReadySeconds is updated while one of its pods is new. Then a node is tainted, and one relabelled."""
+    tainted = patch(NODES, "a", spec={"taints": [{"key": "x", "effect": "NoExecute"}]})
+    actions = (
+        remove(nth_pod(0)),
+        new_image(DAEMON_SETS, "app:2"),
+        Wait(20),
+        tainted,
+        patch(NODES, "b", metadata={"labels": {"agent": None}}),
+        Converge(2),
+    )
+    return _daemons(
+        *actions, more=(identities.daemons_are_where_they_belong, identities.used_revisions_stay), ready_s=4, maxUnavailable=1
+    )
+
+
+SCRIPTS = stateful_set, partition, parallel_update, slow_ordinals, stateful_claims, daemon_set, daemon_surge, slow_daemons

@@ -1,9 +1,9 @@
-"""Nodes that fail, get taints, join and leave, and kubelets that end pods."""
+"""Nodes that fail, get taints, join and leave."""
 
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.history import History
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, container, node, pod, remove
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, node, pod, report
 from kubeproof.conformance.systems.kubernetes.scripted.rules import nodes
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
@@ -62,8 +62,28 @@ def late_heartbeats() -> Script:
     return Script(rules, [], actions, controllers, kubelets="ab", has_heartbeats=True, disturbed=("leases", "nodes/status"))
 
 
+def zones() -> Script:
+    """Most nodes of a small and a large zone fail, two of a third one, and all of a fourth. One recovers, and one is new."""
+
+    def ready(name: str, status: str) -> Send:
+        return patch(NODES, name, status={"conditions": [{"type": "Ready", "status": status}]})
+
+    sizes = {"small": (4, 3), "large": (5, 3), "usual": (3, 2), "lost": (3, 3)}
+    setup = [node(f"{zone}-{number}", {ZONE: zone}) for zone, (size, _) in sizes.items() for number in range(size)]
+    failures = together(*(ready(f"{zone}-{number}", "False") for zone, (_, down) in sizes.items() for number in range(down)))
+    own = patch(NODES, "usual-0", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]})
+    actions = [
+        *(together(create(NODES, "new"), failures), Wait(6), racing(own), ready("usual-1", "True"), ready("lost-0", "Unknown")),
+        *(Wait(105), ready("usual-0", "True"), Wait(6)),
+    ]
+    # No kubelet renews a Lease, so the nodes that have reported once get all the time that the script takes.
+    options = OPTIONS._replace(node_monitor_grace_period=1000, large_cluster_size_threshold=nodes.LARGE)
+    rules = nodes.zones_limit_evictions, nodes.only_silent_nodes_are_unknown, nodes.foreign_taints_stay
+    return Script(rules, setup, actions, [node_lifecycle(options, Bugs())])
+
+
 def taints() -> Script:
-    """Pods tolerate a taint for ever, for a while, or not at all. It is taken back once, and set again."""
+    """Pods tolerate a taint for ever, for a while, or not at all. It is taken back, and set again. One node has two."""
 
     def tolerant(name: str, **toleration: object) -> Send:
         return pod(name, nodeName="a", tolerations=[{"key": "x", "effect": "NoExecute", "value": "1"} | toleration])
@@ -71,13 +91,37 @@ def taints() -> Script:
     def tainted(node: str, *effects: str) -> Send:
         return patch(NODES, node, spec={"taints": [{"key": "x", "value": "1", "effect": effect} for effect in effects]})
 
+    both = {"x": 99, "y": 5}
+    twice = patch(NODES, "c", spec={"taints": [{"key": key, "effect": "NoExecute"} for key in both]})
     setup = [ACCOUNT, node("a"), node("b"), pod("elsewhere", nodeName="b"), tolerant("other", value="2"), tolerant("lasting")]
     setup += [tolerant("patient", tolerationSeconds=20), tolerant("any", operator="Exists", value=None)]
+    setup += [
+        node("c"),
+        pod(
+            "torn",
+            nodeName="c",
+            tolerations=[
+                {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": s} for key, s in both.items()
+            ],
+        ),
+    ]
     actions = [
-        *(together(tainted("a", "NoExecute"), tainted("b", "NoSchedule")), Converge(15), tainted("a"), Wait(10), Converge()),
+        *(
+            together(tainted("a", "NoExecute"), tainted("b", "NoSchedule"), twice),
+            Converge(15),
+            tainted("a"),
+            Wait(10),
+            Converge(),
+        ),
         *(tainted("a", "NoExecute"), Converge(25)),
     ]
-    return Script([nodes.evicted_for_a_taint], setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
+    return Script(
+        [nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted],
+        setup,
+        actions,
+        [taint_eviction(Bugs())],
+        disturbed=["nodes"],
+    )
 
 
 def stranded_pods() -> Script:
@@ -99,6 +143,18 @@ def stranded_pods() -> Script:
     return Script([nodes.only_stranded_pods_are_collected], setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
 
 
+def ended_pods() -> Script:
+    """More pods end than the garbage collector keeps, beside an older one that runs."""
+    setup = [ACCOUNT, node("a"), *(action for name in "zcbad" for action in (pod(name, nodeName="a"), Wait(1)))]
+    actions = [
+        action
+        for names in ("ab", "cd")
+        for action in (together(*(report(name, "False", "Succeeded") for name in names)), Wait(21))
+    ]
+    collector = pod_garbage_collector(OPTIONS._replace(terminated_pod_gc_threshold=nodes.ENDED_MAX))
+    return Script([nodes.ended_pods_are_kept], setup, actions, [collector])
+
+
 def ranges() -> Script:
     """Nodes join and leave a cluster that has four ranges of pod addresses."""
     options = OPTIONS._replace(cluster_cidr="10.0.0.0/22")
@@ -107,18 +163,4 @@ def ranges() -> Script:
     return Script([nodes.ranges_are_disjoint], joins[:1], actions, [node_ipam(options, Bugs())])
 
 
-def kubelet() -> Script:
-    """A kubelet gets more pods than its node has capacity for, and ends pods that are slow to stop or are replaced."""
-
-    def sized(name: str, cpu: str, image: str = "app") -> Send:
-        return pod(name, nodeName="a", containers=[container(image, cpu=cpu)])
-
-    setup = ACCOUNT, node("a"), sized("slow", "2", "stays"), sized("quick", "1")
-    actions = [
-        *(sized("large", "2"), delete(PODS, "slow"), sized("early", "2")),
-        *(delete(PODS, "quick"), racing(remove("quick"), sized("quick", "1")), Wait(40)),
-    ]
-    return Script([nodes.containers_end_first, nodes.machines_have_capacity], setup, actions, kubelets="a")
-
-
-SCRIPTS = silent_nodes, late_heartbeats, taints, stranded_pods, ranges, kubelet
+SCRIPTS = silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones

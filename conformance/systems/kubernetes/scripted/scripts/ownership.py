@@ -6,7 +6,20 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
 from kubeproof.conformance.systems.kubernetes.scripted.history import Rule
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, WEB, owner, pod, remove
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    CLUSTER_ROLES,
+    HOLD,
+    WEB,
+    new_image,
+    node,
+    nth_pod,
+    owner,
+    pod,
+    remove,
+    template,
+    workload,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
@@ -18,20 +31,36 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     delete,
     patch,
     racing,
+    send,
     together,
 )
-from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, SECRETS, SERVICE_ACCOUNTS, Resource
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    CRON_JOBS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    NAMESPACES,
+    REPLICA_SETS,
+    SECRETS,
+    SERVICE_ACCOUNTS,
+    STATEFUL_SETS,
+)
 from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.cron_job import cron_job
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
+from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.namespace import namespace as namespace_controller
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.controllers.root_certificates import root_certificates
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
+from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.tokens import tokens
 
-HOLD = {"finalizers": ["example.com/hold"]}
-CLUSTER_ROLES = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterroles")
 COLLECTED = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
 
 
@@ -78,6 +107,50 @@ def propagation() -> Script:
     )
 
 
+def strange_owners() -> Script:
+    """Objects have owners of an unknown kind, or of one that the collector does not watch. Their other owner is deleted."""
+    unknown = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "widget", "uid": "widget"}
+    others = {"unknown": unknown, "unwatched": owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")}
+    shared = [
+        create(CONFIG_MAPS, name, metadata={"ownerReferences": [owner(SECRETS, "Secret", "a"), other]})
+        for name, other in others.items()
+    ]
+    setup = ACCOUNT, create(SECRETS, "a"), create(CONFIG_MAPS, "own", metadata=_owners("a"))
+    return _collecting(COLLECTED[:2], setup, *shared, delete(SECRETS, "a"))
+
+
+def deleted_workloads() -> Script:
+    """A finalizer keeps a deleted workload of each kind. They lose their pods, one gets another image, and a schedule is due."""
+    once = {"template": template(restartPolicy="Never") | {"metadata": {}}}
+    workloads = {
+        **{resource: workload(resource) for resource in (DEPLOYMENTS, REPLICA_SETS, STATEFUL_SETS, DAEMON_SETS)},
+        JOBS: create(JOBS, "web", spec=once),
+        CRON_JOBS: create(CRON_JOBS, "web", spec={"schedule": "* * * * *", "jobTemplate": {"spec": once}}),
+    }
+    deletions = [
+        together(patch(resource, "web", metadata=HOLD), delete(resource, "web", propagationPolicy="Background"))
+        for resource in workloads
+    ]
+    losses = [remove(nth_pod(number)) for number in reversed(range(5))]
+    actions = *workloads.values(), *deletions, together(*losses), new_image(DEPLOYMENTS, "app:2"), Wait(61)
+    controllers = DEPLOYMENT, replica_set(Bugs()), stateful_set(Bugs()), DAEMON_SET, JOB, cron_job(OPTIONS.time_zones)
+    return Script([ownership.deleted_owners_create_nothing], [ACCOUNT, node("a")], actions, controllers)
+
+
+def reused_namespace() -> Script:
+    """A deleted namespace is finalized by hand and created again. Another has a finalizer that its controller does not know."""
+    finalize = send("PUT", NAMESPACES, "reused", {"metadata": {"name": "reused"}, "spec": {"finalizers": []}}, "/finalize")
+    setup = create(NAMESPACES, "reused"), create(NAMESPACES, "held", spec=HOLD), create(SECRETS, "held/secret")
+    actions = (
+        delete(NAMESPACES, "reused"),
+        together(finalize, create(NAMESPACES, "reused"), create(SECRETS, "reused/secret")),
+        delete(NAMESPACES, "held"),
+        Wait(6),
+    )
+    rules = ownership.only_deleted_namespaces_are_emptied, ownership.foreign_finalizers_stay
+    return Script(rules, setup, actions, [namespace_controller(Bugs())])
+
+
 def namespaces() -> Script:
     """A namespace is deleted, in which a pod takes time to end and a finalizer holds a Secret. Another namespace stays."""
     setup = [create(NAMESPACES, "old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/held", metadata=HOLD), pod("stays")]
@@ -114,4 +187,4 @@ def accounts() -> Script:
     return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), ROLE_AGGREGATION])
 
 
-SCRIPTS = two_owners, propagation, namespaces, accounts
+SCRIPTS = two_owners, propagation, strange_owners, deleted_workloads, reused_namespace, namespaces, accounts

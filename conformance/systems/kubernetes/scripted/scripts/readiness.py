@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     node,
     owner,
     pod,
+    remove,
     report,
     workload,
 )
@@ -26,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
-from kubeproof.impl.client.requests import ENDPOINTS, POD_DISRUPTION_BUDGETS, PODS, REPLICA_SETS, SERVICES
+from kubeproof.impl.client.requests import DEPLOYMENTS, ENDPOINTS, POD_DISRUPTION_BUDGETS, PODS, REPLICA_SETS, SERVICES, Resource
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
@@ -63,6 +64,24 @@ def budget_of_replicas() -> Script:
     return Script(BUDGETS, setup, actions, [DISRUPTION], disturbed=("pods", "poddisruptionbudgets"))
 
 
+def budget_of_deployment() -> Script:
+    """A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is gone."""
+
+    def owned(resource: Resource, kind: str, name: str) -> Object:
+        return {"ownerReferences": [owner(resource, kind, name, controller=True)]}
+
+    setup = [ACCOUNT, workload(DEPLOYMENTS, replicas=5)]
+    for name, pods in ("old", "pqr"), ("new", "st"):
+        setup += [
+            workload(REPLICA_SETS, name, replicas=1),
+            patch(REPLICA_SETS, name, metadata=owned(DEPLOYMENTS, "Deployment", "web")),
+        ]
+        setup += _running(pods, owned(REPLICA_SETS, "ReplicaSet", name))
+    setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "maxUnavailable": 2}))
+    actions = _evict("p"), Converge(1), delete(DEPLOYMENTS, "web"), remove("p"), _evict("q"), Converge(1)
+    return Script(BUDGETS, setup, actions, [DISRUPTION])
+
+
 def endpoints() -> Script:
     """The pods of a Service become ready, fail, leave it and are deleted. A Service without a selector is given addresses."""
 
@@ -89,4 +108,4 @@ def endpoints() -> Script:
     return Script([readiness.endpoints_are_ready_pods], setup, actions, controllers, disturbed=("pods", "endpointslices"))
 
 
-SCRIPTS = budget, budget_of_replicas, endpoints
+SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints

@@ -1,9 +1,10 @@
-"""ReplicaSets that are scaled, lose pods and adopt others, and an autoscaler."""
+"""ReplicaSets that are scaled, lose pods and adopt others."""
 
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    HOLD,
     WEB,
     container,
     node,
@@ -17,13 +18,19 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, replicas
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, Wait, create, delete, patch, racing
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Script,
+    Send,
+    delete,
+    patch,
+    racing,
+    together,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
-from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
-from kubeproof.impl.controllers.autoscaler import autoscaler
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.events import with_events
-from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.replica_set import replica_set as controller
 from kubeproof.impl.controllers.replica_set import replication_controller
 
@@ -38,12 +45,15 @@ def replica_set() -> Script:
 
 
 def adoption() -> Script:
-    """A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Another is deleted while it adopts."""
+    """A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Others are deleted while they adopt."""
     foreign = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default", controller=True)]}
-    db = {"app": "db"}
-    second = workload(
-        REPLICA_SETS, "db", replicas=0, selector={"matchLabels": db}, template=template() | {"metadata": {"labels": db}}
-    )
+
+    def selecting(name: str, app: str) -> Send:
+        labels = {"app": app}
+        pods = template() | {"metadata": {"labels": labels}}
+        return workload(REPLICA_SETS, name, replicas=0, selector={"matchLabels": labels}, template=pods)
+
+    others = selecting("db", "db"), patch(REPLICA_SETS, "db", metadata=HOLD), selecting("cache", "cache")
     setup = [
         ACCOUNT,
         pod("taken", WEB),
@@ -55,9 +65,10 @@ def adoption() -> Script:
         *(scale(REPLICA_SETS, 0), racing(patch(PODS, "taken", metadata={"labels": {"app": "mine"}, "ownerReferences": None}))),
         *(pod("orphan", WEB), racing(patch(PODS, "orphan", metadata=foreign))),
         *(scale(REPLICA_SETS, 1), patch(PODS, nth_pod(-1), metadata={"labels": {"app": "released"}})),
-        *(delete(REPLICA_SETS, "db"), pod("late", db), Converge(1)),
+        *(delete(REPLICA_SETS, "db"), pod("late", {"app": "db"})),
+        *(together(delete(REPLICA_SETS, "cache"), selecting("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
     ]
-    return Script([*COUNTS, replicas.only_orphans_are_adopted], [*setup, second], actions, [controller(Bugs())])
+    return Script([*COUNTS, replicas.only_orphans_are_adopted], [*setup, *others], actions, [controller(Bugs())])
 
 
 def scheduled_replicas() -> Script:
@@ -76,31 +87,4 @@ def replication() -> Script:
     return Script(COUNTS, setup, actions, [replication_controller(Bugs())])
 
 
-def autoscaling() -> Script:
-    """The load of an autoscaled ReplicaSet rises beyond maxReplicas and falls below minReplicas, by several metrics."""
-
-    def load(usage: str) -> Send:
-        return patch(AUTOSCALERS, "web", metadata={"annotations": {"kubeproof.io/usage": usage}})
-
-    target = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
-    metrics = [
-        {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}},
-        {"type": "Pods", "pods": {"metric": {"name": "requests"}, "target": {"type": "AverageValue", "averageValue": "10"}}},
-        {"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "Value", "value": "10"}}},
-    ]
-    rules = {"stabilizationWindowSeconds": 0, "policies": [{"type": "Pods", "value": 4, "periodSeconds": 15}]}
-    pods = workload(REPLICA_SETS, replicas=1, template=template(containers=[container(cpu="100m")]))
-    actions = [
-        create(AUTOSCALERS, "web", spec={"scaleTargetRef": target, "minReplicas": 2, "maxReplicas": 3, "metrics": metrics}),
-        *(load("cpu=900m,requests=50"), Wait(15)),
-        *(patch(AUTOSCALERS, "web", spec={"behavior": {"scaleDown": rules}}), load("cpu=1m,requests=1,queue=1"), Wait(30)),
-        *(load("cpu=900m,requests=50,queue=40"), Wait(15), scale(REPLICA_SETS, 0), Wait(15)),
-    ]
-    controllers = controller(Bugs()), autoscaler(OPTIONS)
-    disturbed = ["replicasets/scale"]
-    return Script(
-        [replicas.autoscalers_keep_their_range], [ACCOUNT, pods], actions, controllers, kubelets="a", disturbed=disturbed
-    )
-
-
-SCRIPTS = replica_set, adoption, scheduled_replicas, replication, autoscaling
+SCRIPTS = replica_set, adoption, scheduled_replicas, replication

@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     DRIVER,
     HOSTNAME,
+    PRIORITY_CLASSES,
     WEB,
     ZONE,
     claim,
@@ -24,8 +25,25 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, volumes
 from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Script, Send, create, patch, together
-from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, SERVICES, STORAGE_CLASSES, Resource
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Script,
+    Send,
+    create,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.impl.client.requests import (
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    SERVICES,
+    STORAGE_CLASSES,
+    Resource,
+)
 from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.volume_binder import volume_binder
@@ -34,7 +52,6 @@ from kubeproof.impl.scheduler.framework import bugs
 
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 STORAGE = "/apis/storage.k8s.io/v1"
-PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
 RULES = *placement.bindings(*placement.FILTERS), placement.only_own_pods_are_bound, placement.pods_that_fit_are_bound
 ZONES = node("a", {ZONE: "one"}), node("b", {ZONE: "one"}), node("c", {ZONE: "two"})
 
@@ -198,6 +215,82 @@ def storage() -> Script:
     return script._replace(rules=rules, controllers=[volume_binder(OPTIONS), EPHEMERAL_VOLUME])
 
 
+def unusable_volumes() -> Script:
+    """Pods use a claim that is being deleted, that of another pod, a volume that is reserved, and a node that has attachments."""
+    late: dict[str, Any] = {"storageClassName": "local"}
+    limit = {"drivers": [{"name": DRIVER, "nodeID": "a", "allocatable": {"count": 1}}]}
+    attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": "left"}}
+    scratch = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
+    setup = [
+        *(node("a"), node("b"), create(Resource(STORAGE, "csinodes"), "a", spec=limit), volume("left", mode="ReadOnlyMany")),
+        create(Resource(STORAGE, "volumeattachments"), "left", spec=attachment),
+        create(STORAGE_CLASSES, "local", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer"),
+        *(action for name in ("doomed", "thief-scratch", "surplus") for action in (volume(name), claim(name, volumeName=name))),
+        *(
+            volume("reserved", claimRef={"namespace": "default", "name": "absent"}, **late),
+            volume("raw", volumeMode="Block", **late),
+        ),
+        *(volume("shared", mode="ReadOnlyMany", **late), claim("late", **late), delete(PERSISTENT_VOLUME_CLAIMS, "doomed")),
+        *(
+            volume("one", "2Gi", "ReadWriteMany", **late),
+            claim("first", "2Gi", "ReadWriteMany", **late),
+            claim("second", "2Gi", "ReadWriteMany", **late),
+        ),
+    ]
+    pods = [pod(name, volumes=uses(name)) for name in ("doomed", "late")]
+    pods += [pod("thief", volumes=scratch), pod("surplus", nodeSelector={HOSTNAME: "a"}, volumes=uses("surplus"))]
+    script = _scheduling(
+        setup,
+        together(*pods, pod("both", volumes=uses("first", "second"))),
+        pod("first", nodeSelector={HOSTNAME: "b"}, volumes=uses("first")),
+    )
+    return script._replace(rules=[*RULES, volumes.volumes_keep_their_claim], controllers=[volume_binder(OPTIONS)])
+
+
+def changing_nodes() -> Script:
+    """Nodes leave, come back to their pods, shrink, are closed and are relabelled. A pod gets a label that another repels."""
+
+    def on(name: str, host: str, cpu: str = "2", **spec: Any) -> Send:
+        return _sized(name, cpu, nodeSelector={HOSTNAME: host}, **spec)
+
+    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
+    setup = *(node(name, {"disk": "fast"}) for name in "abcdef"), _sized("old", "3", nodeName="b"), pod("plain", nodeName="d")
+    return _scheduling(
+        setup,
+        together(
+            on("first", "c", "1"),
+            on("wary", "d", "0", affinity=repels),
+            pod("fast", nodeSelector={"disk": "fast", HOSTNAME: "d"}),
+        ),
+        together(delete(NODES, "a"), delete(NODES, "b"), patch(NODES, "c", status={"allocatable": {"cpu": "2"}}), remove("wary")),
+        together(
+            node("b"), patch(NODES, "d", metadata={"labels": {"disk": "slow"}}), patch(PODS, "plain", metadata={"labels": WEB})
+        ),
+        together(*(on(f"on-{host}", host) for host in "abc"), on("repelled", "d", "0", affinity=repels)),
+        pod("late", nodeSelector={"disk": "fast", HOSTNAME: "d"}),
+        together(
+            patch(NODES, "e", spec={"unschedulable": True}),
+            patch(NODES, "f", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]}),
+        ),
+        together(on("on-e", "e"), on("on-f", "f")),
+    )
+
+
+def nomination() -> Script:
+    """While the victims of a pod end, pods of lower and of the same priority want the capacity that is free already."""
+    high = {"priorityClassName": "high"}
+    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
+    setup = (
+        create(PRIORITY_CLASSES, "high", value=20),
+        node("a"),
+        _sized("low", "2", nodeName="a"),
+        _sized("lower", "1", nodeName="a"),
+    )
+    rivals = _sized("thief", "1"), pod("repelled", WEB), _sized("peer", "1", **high)
+    actions = _sized("urgent", "4", affinity=repels, **high), *rivals, remove("low"), remove("lower")
+    return _scheduling(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
+
+
 def preemption() -> Script:
     """Pods of high priority arrive at full nodes. One may not preempt, one would not fit anyway, and one needs one victim."""
     high, middle = ({"priorityClassName": name} for name in ("high", "middle"))
@@ -241,4 +334,16 @@ def profiles() -> Script:
     return _scheduling([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(scheduler=_correct(read))
 
 
-SCRIPTS = resources, selection, ports, affinity, spread, storage, preemption, profiles
+SCRIPTS = (
+    resources,
+    selection,
+    ports,
+    affinity,
+    spread,
+    storage,
+    unusable_volumes,
+    changing_nodes,
+    nomination,
+    preemption,
+    profiles,
+)

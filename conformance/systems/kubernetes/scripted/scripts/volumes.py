@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, claim, metadata_of, pod, remove, uses, volume
-from kubeproof.conformance.systems.kubernetes.scripted.rules import volumes
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, delete, together
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    HOLD,
+    claim,
+    claim_spec,
+    metadata_of,
+    pod,
+    remove,
+    uses,
+    volume,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership, volumes
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, delete, patch, together
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
@@ -41,12 +51,20 @@ def reclaiming() -> Script:
     scratch = volume("scratch", "2Gi", hostPath={"path": "/tmp/data"}, persistentVolumeReclaimPolicy="Delete")
     kept = volume("kept", hostPath={"path": "/tmp/kept"})
     setup = ACCOUNT, kept, scratch, claim("data"), claim("cache", "2Gi"), volume("third", "3Gi")
+    own = pod("own", nodeName="a", volumes=[{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec("9Gi")}}}])
+    held = (
+        claim("held", "9Gi"),
+        patch(PERSISTENT_VOLUME_CLAIMS, "held", metadata={"finalizers": ["kubernetes.io/pvc-protection", *HOLD["finalizers"]]}),
+    )
     actions = [
+        together(delete(PERSISTENT_VOLUME_CLAIMS, "own-tmp"), delete(PERSISTENT_VOLUME_CLAIMS, "held")),
         *(pod("db", nodeName="a", volumes=uses("data")), delete(PERSISTENT_VOLUME_CLAIMS, "data"), remove("db"), claim("data")),
         *(delete(PERSISTENT_VOLUMES, "third"), delete(PERSISTENT_VOLUME_CLAIMS, "cache"), Converge(16)),
     ]
-    rules = *BINDING, volumes.data_is_retained, volumes.claims_in_use_stay
-    return Script(rules, setup, actions, CONTROLLERS, disturbed=("pods", "persistentvolumeclaims"))
+    rules = *BINDING, volumes.data_is_retained, volumes.claims_in_use_stay, ownership.foreign_finalizers_stay
+    return Script(
+        rules, [*setup, own, claim("own-tmp", "9Gi"), *held], actions, CONTROLLERS, disturbed=("pods", "persistentvolumeclaims")
+    )
 
 
 SCRIPTS = two_claims, reclaiming

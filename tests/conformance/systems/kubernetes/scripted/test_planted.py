@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -71,6 +71,61 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
     plant(*mistake)
     result = explore(f"scripted-{script}", (), Limits())
     assert reason in result.details["refines"][specification]["refused_by"]
+
+
+@pytest.mark.parametrize(
+    ("scenario", "mistake", "specification", "reason"),
+    [
+        (
+            "scripted-scheduled-replicas",
+            ("controllers/replica_set.py", "min(-surplus,", "min(1 - surplus,"),
+            "control_plane",
+            "create.too_few_pods",
+        ),
+        (
+            "scripted-scheduled-replicas",
+            ("scheduler/plugins/node_resources_fit.py", "amount > free.get(name, 0)", "free.get(name, 0) <= 0"),
+            "conditional_binding",
+            "request.fits",
+        ),
+        ("scripted-recreation", row_of("recreated_after_the_end")[2:], "rolling_update", "grow.pod_is_gone"),
+        (
+            "scripted-late-heartbeats",
+            ("controllers/node_lifecycle.py", "self._now if ready or renewal else created", "created"),
+            "nodes",
+            "evict.grace_period",
+        ),
+        (
+            "scripted-balancers",
+            ("cloud/services.py", "if not (_has_finalizer(service) or", "if not (True or"),
+            "cloud",
+            "request_balancer.has_finalizer",
+        ),
+        ("raft-clocks", ("raft/roles.py", "raft.election_elapsed = 0", "pass"), "lease_reads", "grant_vote.not_protected"),
+        (
+            "raft-read-lease",
+            ("raft/reads.py", "elif has_committed_in_term(raft) or", "elif True or"),
+            "reads",
+            "read_by_lease.committed_in_own_term",
+        ),
+    ],
+)
+def test_a_guard_rejects_the_mistake(
+    scenario: str, mistake: Sequence[str], specification: str, reason: str, plant: Plant
+) -> None:
+    plant(*mistake)
+    assert reason in explore(scenario, (), Limits()).details["refines"][specification]["refused_by"]
+
+
+def test_only_the_release_of_a_leader_that_still_works_is_rejected() -> None:
+    refined = explore("election-release-first", (), Limits()).details["refines"]["election"]
+    assert [*refined["refused_by"]] == ["elector_release.context_has_ended"]
+    assert refined["actions"]["elector_lose"] > 0
+
+
+def test_a_leader_that_keeps_leading_without_a_quorum_is_found(plant: Plant) -> None:
+    plant("raft/roles.py", "progress.recent_active = False", "pass")
+    assert explore("raft-clocks", (), Limits()).property == "steps_down_in_time"
 
 
 def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:

@@ -1,0 +1,6 @@
+# A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is gone.
+system: scripted
+options: {script: budget-of-deployment}
+expected: holds
+distinct:
+  - {size: {}, states: 15}

@@ -1,0 +1,6 @@
+# Objects are created and changed beyond ResourceQuotas of each scope and resource, or before their usage is known.
+system: scripted
+options: {script: full-quotas}
+expected: holds
+distinct:
+  - {size: {}, states: 19}

@@ -1,0 +1,6 @@
+# Pods and claims are created and resized beyond their LimitRanges, their nodes, and what their classes allow.
+system: scripted
+options: {script: limits}
+expected: holds
+distinct:
+  - {size: {}, states: 16}

@@ -1,0 +1,6 @@
+# Disks are provisioned at once or for a pod, in zones that their classes allow. They grow, and their claims are deleted.
+system: scripted
+options: {script: provisioning}
+expected: holds
+distinct:
+  - {size: {}, states: 70}

@@ -1,0 +1,6 @@
+# A DaemonSet with minReadySeconds is updated while one of its pods is new. Then a node gets a taint, and one loses a label.
+system: scripted
+options: {script: slow-daemons}
+expected: holds
+distinct:
+  - {size: {}, states: 73}

@@ -1,0 +1,6 @@
+# The pods of a StatefulSet count only after minReadySeconds. It is updated, then by a percentage, and then OnDelete.
+system: scripted
+options: {script: slow-ordinals}
+expected: holds
+distinct:
+  - {size: {}, states: 119}

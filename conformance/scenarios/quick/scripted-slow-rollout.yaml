@@ -1,0 +1,6 @@
+# Pods count only after minReadySeconds. No pod more may exist, and the percentage of unavailable ones is less than a pod.
+system: scripted
+options: {script: slow-rollout}
+expected: holds
+distinct:
+  - {size: {}, states: 79}

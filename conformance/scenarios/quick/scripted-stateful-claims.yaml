@@ -1,0 +1,6 @@
+# Pods of a StatefulSet are missing while their claims are about to go. One claim has a further owner.
+system: scripted
+options: {script: stateful-claims}
+expected: holds
+distinct:
+  - {size: {}, states: 29}

@@ -1,0 +1,6 @@
+# Pods come to a node whose host port is taken, which they do not select or tolerate, and which has enough pods.
+system: scripted
+options: {script: unsuited-pods}
+expected: holds
+distinct:
+  - {size: {}, states: 29}

@@ -1,0 +1,96 @@
+"""Rules about HorizontalPodAutoscalers, after "Algorithm details" and "Configurable scaling behavior" in their documentation."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from math import ceil, floor, inf
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, is_active
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, on
+from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
+
+AUTOSCALER, AUTOSCALERS = "horizontal-pod-autoscaler", "horizontalpodautoscalers"
+USAGE = "kubeproof.io/usage"
+PERIOD_S, TOLERANCE = 15, Fraction(1, 10)
+"""The defaults of --horizontal-pod-autoscaler-sync-period and --horizontal-pod-autoscaler-tolerance."""
+DOWN_WINDOW_S = 300
+
+
+@on("replicasets")
+def autoscalers_keep_their_range(write: Write, history: History) -> bool | None:
+    """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone."""
+    if write.actor != AUTOSCALER:
+        return None
+    specs = [found["spec"] for state in history.recent for found in state.all(AUTOSCALERS)]
+    return size(write.old) > 0 and any(spec["minReplicas"] <= size(write.new) <= spec["maxReplicas"] for spec in specs)
+
+
+def _decided(write: Write, history: History) -> Object | None:
+    """Return the specification of the autoscaler that has scaled by its metrics, and not to get within its range."""
+    if write.actor != AUTOSCALER:
+        return None
+    spec: Object = history.objects.all(AUTOSCALERS)[0]["spec"]
+    return spec if spec["minReplicas"] <= size(write.old) <= spec["maxReplicas"] else None
+
+
+def _usage(value: Object, metric: str) -> Fraction | None:
+    terms = dict(term.split("=") for term in (at(value, "metadata", "annotations", USAGE) or "").split(",") if term)
+    return amount(terms[metric]) if metric in terms else None
+
+
+def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
+    """Return the replicas that meet all average values. A usage that is not known counts as whatever does not lead to scaling."""
+    needs: list[Fraction | float] = []
+    for autoscaler in objects.all(AUTOSCALERS):
+        for metric in autoscaler["spec"]["metrics"]:
+            source = metric[metric["type"].lower()]
+            name, target = source["metric"]["name"], amount(source["target"]["averageValue"])
+            if metric["type"] == "Pods":
+                usages = [_usage(pod, name) for pod in objects.all("pods") if is_active(pod)]
+                needs.append(sum(Fraction(is_down) if usage is None else usage / target for usage in usages))
+            else:
+                usage = _usage(autoscaler, name)
+                needs.append((inf if is_down else 0) if usage is None else usage / target)
+    return max(needs, default=0)
+
+
+@on("replicasets")
+def autoscalers_follow_the_load(write: Write, history: History) -> bool | None:
+    """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window."""
+    if (spec := _decided(write, history)) is None:
+        return None
+    old, new = size(write.old), size(write.new)
+    is_down = new < old
+    window_s = at(spec, "behavior", "scaleDown" if is_down else "scaleUp", "stabilizationWindowSeconds")
+    if window_s is None:
+        window_s = DOWN_WINDOW_S
+    # A load that has ended within the first period of the window may not have been measured there.
+    since = history.now - window_s + PERIOD_S
+    ended = [state for state, (_, time) in zip(history.states, history.writes, strict=False) if time > since]
+    needs = [_needed(state, is_down=is_down) for state in (*ended, history.before) if state.all(AUTOSCALERS)]
+    if is_down:
+        return all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
+    # Without a behavior, Kubernetes also scales up to the highest need of the window (stabilizeRecommendation).
+    least, latest = (min(needs), needs[-1]) if "behavior" in spec else (max(needs), max(needs))
+    return new < least + 1 and latest > old * (1 + TOLERANCE)
+
+
+@on("replicasets")
+def autoscalers_keep_their_pace(write: Write, history: History) -> bool | None:
+    """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles."""
+    if (spec := _decided(write, history)) is None:
+        return None
+    old, new = size(write.old), size(write.new)
+    if "behavior" not in spec:
+        return new <= max(2 * old, 4)
+    rules, allowed = spec["behavior"]["scaleDown" if new < old else "scaleUp"], []
+    for policy in rules["policies"]:
+        since = history.now - policy["periodSeconds"]
+        first = next(
+            size(other.old)
+            for other, time in history.writes
+            if other.actor == AUTOSCALER and other.kind == write.kind and time > since
+        )
+        step = policy["value"] if policy["type"] == "Pods" else Fraction(first * policy["value"], 100)
+        allowed.append(floor(first - step) <= new <= ceil(first + step))
+    return {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]

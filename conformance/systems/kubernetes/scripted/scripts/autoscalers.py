@@ -1,0 +1,108 @@
+"""ReplicaSets whose autoscalers follow a load, which annotations report."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    container,
+    nth_pod,
+    report,
+    scale,
+    template,
+    workload,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import autoscalers
+from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Name, Script, Send, Wait, create, patch, together
+from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, Resource
+from kubeproof.impl.controllers.autoscaler import autoscaler
+from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.replica_set import replica_set
+
+CONTROLLERS = replica_set(Bugs()), autoscaler(OPTIONS)
+RULES = autoscalers.autoscalers_keep_their_range, autoscalers.autoscalers_follow_the_load, autoscalers.autoscalers_keep_their_pace
+
+
+def _load(usage: str, resource: Resource = AUTOSCALERS, name: Name = "web") -> Send:
+    return patch(resource, name, metadata={"annotations": {autoscalers.USAGE: usage}})
+
+
+def _autoscaler(**spec: Any) -> Send:
+    return create(
+        AUTOSCALERS, "web", spec={"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}} | spec
+    )
+
+
+def _average(type_: str, name: str) -> Object:
+    return {"type": type_, type_.lower(): {"metric": {"name": name}, "target": {"type": "AverageValue", "averageValue": "10"}}}
+
+
+def _behavior(direction: str, window_s: int, select: str, *policies: tuple[str, int, int]) -> Send:
+    listed = [{"type": type_, "value": value, "periodSeconds": period_s} for type_, value, period_s in policies]
+    rules = {"stabilizationWindowSeconds": window_s, "selectPolicy": select, "policies": listed}
+    return patch(AUTOSCALERS, "web", spec={"behavior": {direction: rules}})
+
+
+def _script(replicas: int, metrics: Sequence[Object], *actions: Action) -> Script:
+    setup = ACCOUNT, workload(REPLICA_SETS, replicas=replicas)
+    return Script(RULES, setup, [_autoscaler(minReplicas=1, maxReplicas=12, metrics=metrics), *actions], CONTROLLERS)
+
+
+def autoscaling() -> Script:
+    """The load of an autoscaled ReplicaSet rises beyond maxReplicas and falls below minReplicas, by several metrics."""
+    metrics = [
+        {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}},
+        _average("Pods", "requests"),
+        {"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "Value", "value": "10"}}},
+    ]
+    pods = workload(REPLICA_SETS, replicas=1, template=template(containers=[container(cpu="100m")]))
+    actions = [
+        *(_autoscaler(minReplicas=2, maxReplicas=3, metrics=metrics), _load("cpu=900m,requests=50"), Wait(15)),
+        *(_behavior("scaleDown", 0, "Max", ("Pods", 4, 15)), _load("cpu=1m,requests=1,queue=1"), Wait(30)),
+        *(_load("cpu=900m,requests=50,queue=40"), scale(REPLICA_SETS, 5), Wait(15), scale(REPLICA_SETS, 0), Wait(15)),
+    ]
+    return Script(RULES[:1], [ACCOUNT, pods], actions, CONTROLLERS, kubelets="a")
+
+
+def autoscaling_policies() -> Script:
+    """A load rises and falls, briefly and for long, under windows and policies. One of two metrics is missing for a while."""
+    return _script(
+        2,
+        [_average("External", "queue"), _average("External", "mail")],
+        *(_load("queue=21,mail=0"), _load("queue=50,mail=0"), _load("queue=10,mail=10"), Wait(45)),
+        *(_behavior("scaleUp", 45, "Min", ("Pods", 2, 60), ("Percent", 100, 60)), _load("queue=120,mail=0"), Wait(135)),
+        *(_behavior("scaleDown", 0, "Disabled", ("Pods", 9, 15)), _load("queue=10,mail=0"), _load("queue=10")),
+        *(_behavior("scaleDown", 45, "Max", ("Pods", 1, 60), ("Percent", 25, 60)), Wait(60), _load("queue=80,mail=0")),
+        *(Wait(30), _load("queue=10,mail=25"), Wait(240)),
+    )
+
+
+def autoscaling_by_pods() -> Script:
+    """Only some of four pods report their usage. It rises and falls, and one of them is not ready."""
+
+    def loads(*usages: int) -> Send:
+        return together(*(_load(f"requests={usage}", PODS, nth_pod(number)) for number, usage in enumerate(usages)))
+
+    running = together(*(report(nth_pod(number)) for number in range(3)))
+    at_once = _behavior("scaleDown", 0, "Max", ("Pods", 9, 15))
+    actions = (
+        at_once,
+        running,
+        loads(15, 15),
+        Wait(15),
+        loads(21, 21),
+        Wait(15),
+        report(nth_pod(3)),
+        loads(1, 1),
+        Wait(15),
+        loads(25, 25),
+        Wait(15),
+    )
+    return _script(4, [_average("Pods", "requests")], *actions)
+
+
+SCRIPTS = autoscaling, autoscaling_policies, autoscaling_by_pods

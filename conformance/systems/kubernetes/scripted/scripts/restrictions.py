@@ -1,0 +1,301 @@
+"""Requests that the documentation of Kubernetes forbids, for the steps of admission that no recording reaches."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    CLUSTER_ROLES,
+    LIMIT_RANGES,
+    PRIORITY_CLASSES,
+    WEB,
+    claim,
+    container,
+    node,
+    pod,
+    report,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import api
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Script,
+    Send,
+    as_user,
+    create,
+    delete,
+    forbidden,
+    patch,
+    send,
+    together,
+)
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    PERSISTENT_VOLUME_CLAIMS,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    RESOURCE_QUOTAS,
+    SERVICE_ACCOUNTS,
+    SERVICES,
+    STORAGE_CLASSES,
+    Resource,
+)
+
+ADMISSION, RBAC = "/apis/admissionregistration.k8s.io/v1", "rbac.authorization.k8s.io"
+BINDINGS = Resource(f"/apis/{RBAC}/v1", "clusterrolebindings")
+RUNTIME_CLASSES = Resource("/apis/node.k8s.io/v1", "runtimeclasses")
+
+
+def _script(setup: Sequence[Send], *actions: Send) -> Script:
+    return Script([api.forbidden_requests_fail], [ACCOUNT, *setup], actions)
+
+
+def _limited(name: str = "app", request: str = "", **limits: str) -> Object:
+    return {"name": name, "image": "app", "resources": {"limits": limits, "requests": {"cpu": request} if request else {}}}
+
+
+def _grow(name: str, size: str) -> Send:
+    return patch(PERSISTENT_VOLUME_CLAIMS, name, spec={"resources": {"requests": {"storage": size}}})
+
+
+def _bound(name: str, class_: str) -> Send:
+    return together(claim(name, storageClassName=class_), patch(PERSISTENT_VOLUME_CLAIMS, name, status={"phase": "Bound"}))
+
+
+def _resize(name: str, cpu: str) -> Send:
+    change = {"spec": {"containers": [{"name": "app", "resources": {"requests": {"cpu": cpu}}}]}}
+    return send("PATCH", PODS, name, change, "/resize", "application/strategic-merge-patch+json")
+
+
+def _evict(name: str, **options: Any) -> Send:
+    return send("POST", PODS, name, {"metadata": {"name": name}, "deleteOptions": options}, "/eviction")
+
+
+def _bind(name: str, query: str = "") -> Send:
+    return send("POST", PODS, name, {"metadata": {"name": name}, "target": {"name": "a"}}, f"/binding{query}")
+
+
+EXPANDABLE = create(STORAGE_CLASSES, "expandable", provisioner="example.com/disk", allowVolumeExpansion=True)
+
+
+def limits() -> Script:
+    """Pods and claims are created and resized beyond their LimitRanges, their nodes, and what their classes allow."""
+    ranges = [
+        {"type": "Container", "min": {"cpu": "500m"}, "max": {"cpu": "2"}, "maxLimitRequestRatio": {"cpu": "3"}},
+        {"type": "Pod", "min": {"memory": "1Gi"}, "max": {"cpu": "3", "memory": "2Gi"}},
+        {"type": "PersistentVolumeClaim", "min": {"storage": "1Gi"}, "max": {"storage": "3Gi"}},
+    ]
+    right = _limited(request="1", cpu="2", memory="1Gi")
+    setup = [
+        *(
+            create(LIMIT_RANGES, "range", spec={"limits": ranges}),
+            EXPANDABLE,
+            create(STORAGE_CLASSES, "fixed", provisioner="example.com/disk"),
+        ),
+        *(_bound("expandable", "expandable"), _bound("fixed", "fixed"), _bound("plain", ""), _grow("expandable", "2Gi")),
+        *(node("a", allocatable={"cpu": "1"}), node("b", {"kubernetes.io/os": "windows"}), node("c")),
+        *(pod(f"on-{name}", nodeName=name, containers=[right]) for name in "abc"),
+        *(_resize("on-c", "1500m"), create(PRIORITY_CLASSES, "usual", value=10, globalDefault=True)),
+    ]
+    refused = [
+        *(
+            pod("two", containers=[right, right | {"name": "other"}]),
+            pod("init", containers=[right], initContainers=[_limited("init", cpu="2500m")]),
+        ),
+        *(
+            pod("uneven", containers=[_limited(request="500m", cpu="2", memory="1Gi")]),
+            pod("no-memory", containers=[_limited(cpu="1")]),
+        ),
+        pod("unlimited", containers=[container(cpu="1", memory="1Gi")]),
+        *(
+            claim("small", "500Mi"),
+            claim("large", "4Gi"),
+            _grow("expandable", "4Gi"),
+            _grow("fixed", "2Gi"),
+            _grow("plain", "2Gi"),
+        ),
+        *(_resize("on-a", "1500m"), _resize("on-b", "1500m"), _resize("on-c", "600m")),
+        *(create(PRIORITY_CLASSES, "second", value=20, globalDefault=True), pod("modest", containers=[right], priority=0)),
+    ]
+    return _script(setup, forbidden(*refused))
+
+
+def full_quotas() -> Script:
+    """Objects are created and changed beyond ResourceQuotas of each scope and resource, or before their usage is known."""
+
+    def quota(name: str, hard: Object, *, is_counted: bool = True, **spec: Any) -> Send:
+        status = {"hard": hard, "used": dict.fromkeys(hard, "0") if is_counted else {}}
+        return together(create(RESOURCE_QUOTAS, name, spec={"hard": hard} | spec), patch(RESOURCE_QUOTAS, name, status=status))
+
+    def scope(name: str, operator: str = "Exists", *values: str) -> Object:
+        return {"matchExpressions": [{"scopeName": name, "operator": operator, "values": values}]}
+
+    def small(name: str, **spec: Any) -> Send:
+        return pod(name, **{"containers": [_limited(request="100m", cpu="1")]} | spec)
+
+    def service(name: str, type_: str, *ports: int) -> Send:
+        return create(SERVICES, name, spec={"type": type_, "ports": [{"name": f"p{port}", "port": port} for port in ports]})
+
+    term = {"topologyKey": "zone", "labelSelector": {}, "namespaces": ["other"]}
+    storage = {"requests.storage": "4Gi", "expandable.storageclass.storage.k8s.io/requests.storage": "2Gi"}
+    setup = [
+        quota("compute", {"requests.cpu": "1", "limits.cpu": "4", "requests.example.com/gpu": "1"}),
+        *(quota("storage", storage), quota("network", {"services.nodeports": "1", "services.loadbalancers": "0"})),
+        *(
+            quota("high", {"pods": "0"}, scopeSelector=scope("PriorityClass", "In", "high")),
+            quota("brief", {"pods": "0"}, scopes=["Terminating"]),
+        ),
+        *(
+            quota("across", {"pods": "0"}, scopeSelector=scope("CrossNamespacePodAffinity")),
+            quota("new", {"configmaps": "9"}, is_counted=False),
+        ),
+        *(create(PRIORITY_CLASSES, "high", value=10), create(PRIORITY_CLASSES, "low", value=1), node("a"), EXPANDABLE),
+        create(RUNTIME_CLASSES, "heavy", handler="heavy", overhead={"podFixed": {"cpu": "900m"}}),
+        create(RUNTIME_CLASSES, "light", handler="light", overhead={"podFixed": {"cpu": "100m"}}),
+        *(small("one", nodeName="a"), _resize("one", "500m"), small("two", priorityClassName="low")),
+        *(_bound("data", "expandable"), _grow("data", "2Gi"), service("inner", "ClusterIP", 80, 81)),
+    ]
+    refused = [
+        *(
+            small("heavy", runtimeClassName="heavy"),
+            small("init", initContainers=[_limited("init", "1", cpu="1")]),
+            _resize("one", "1"),
+        ),
+        small("light", containers=[_limited(request="100m", cpu="2")], runtimeClassName="light"),
+        small("sidecar", initContainers=[_limited("proxy", "400m", cpu="1") | {"restartPolicy": "Always"}]),
+        *(
+            small("gpu", containers=[_limited(request="100m", cpu="1", **{"example.com/gpu": "2"})]),
+            small("vague", containers=[container(cpu="100m")]),
+        ),
+        *(
+            small("high", priorityClassName="high"),
+            small("across", affinity={"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}),
+        ),
+        *(
+            small("brief", activeDeadlineSeconds=5),
+            patch(PODS, "one", spec={"activeDeadlineSeconds": 5}),
+            create(CONFIG_MAPS, "early"),
+        ),
+        *(claim("large", "3Gi"), claim("classy", storageClassName="expandable"), _grow("data", "3Gi")),
+        *(
+            service("outer", "NodePort", 80, 81),
+            service("balanced", "LoadBalancer", 80),
+            patch(SERVICES, "inner", spec={"type": "NodePort"}),
+        ),
+    ]
+    return _script(setup, forbidden(*refused))
+
+
+def privileges() -> Script:
+    """A user tries to get more permissions by roles, bindings and aggregation. Tokens are requested for the wrong account."""
+
+    def role(name: str, *verbs: str, **fields: Any) -> Send:
+        return create(CLUSTER_ROLES, name, rules=[{"apiGroups": [RBAC], "resources": ["*"], "verbs": verbs}], **fields)
+
+    def binding(name: str, its_role: str) -> Send:
+        reference = {"apiGroup": RBAC, "kind": "ClusterRole", "name": its_role}
+        return create(BINDINGS, name, roleRef=reference, subjects=[{"apiGroup": RBAC, "kind": "User", "name": "dev"}])
+
+    def token(account: str, **fields: Any) -> Send:
+        return send("POST", SERVICE_ACCOUNTS, account, fields, "/token")
+
+    everything = {"clusterRoleSelectors": [{"matchLabels": WEB}]}
+    of_pod = {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "web"}}
+    setup = [
+        *(role("roles", "create", "patch"), binding("roles", "roles"), role("all", "create", aggregationRule=everything)),
+        *(
+            as_user("dev", role("own", "create"), binding("own", "own")),
+            create(SERVICE_ACCOUNTS, "bot"),
+            pod("web"),
+            token("default", spec=of_pod),
+        ),
+    ]
+    escalations = [
+        *(role("more", "delete"), role("sum", "create", aggregationRule=everything), binding("admin", "cluster-admin")),
+        *(patch(CLUSTER_ROLES, "own", aggregationRule=everything), patch(CLUSTER_ROLES, "all", aggregationRule=None)),
+        *(patch(CLUSTER_ROLES, "cluster-admin", metadata={"labels": WEB}), delete(CLUSTER_ROLES, "own"), token("bot")),
+    ]
+    return _script(
+        setup, forbidden(as_user("dev", *escalations), token("bot", spec=of_pod), token("bot", metadata={"uid": "other"}))
+    )
+
+
+def policies() -> Script:
+    """Policies deny bindings, evictions and deletions, or fail. Budgets forbid evictions, and dry runs try each kind of write."""
+
+    def policy(kind: str, name: str, operation: str, resource: str, binding: Object, **spec: Any) -> Send:
+        rule = {
+            "apiGroups": [""],
+            "apiVersions": ["v1"],
+            "operations": [operation],
+            "resources": [resource],
+            "resourceNames": [name],
+        }
+        return together(
+            create(
+                Resource(ADMISSION, f"{kind}admissionpolicies"), name, spec={"matchConstraints": {"resourceRules": [rule]}} | spec
+            ),
+            create(Resource(ADMISSION, f"{kind}admissionpolicybindings"), name, spec={"policyName": name} | binding),
+        )
+
+    def denied(name: str, operation: str, resource: str, expression: str = "false") -> Send:
+        return policy(
+            "validating", name, operation, resource, {"validationActions": ["Deny"]}, validations=[{"expression": expression}]
+        )
+
+    def covered(name: str, ready: str, *statuses: Object) -> Send:
+        budgets = [
+            together(
+                create(
+                    POD_DISRUPTION_BUDGETS,
+                    f"{name}-{number}",
+                    spec={"selector": {"matchLabels": {"app": name}}, "minAvailable": 2},
+                ),
+                patch(POD_DISRUPTION_BUDGETS, f"{name}-{number}", status={"observedGeneration": 1, "desiredHealthy": 2} | status),
+            )
+            for number, status in enumerate(statuses)
+        ]
+        return together(pod(name, {"app": name}, nodeName="a"), report(name, ready), *budgets)
+
+    broken = [
+        {"patchType": "JSONPatch", "jsonPatch": {"expression": '[JSONPatch{op: "add", path: "/data", value: object.absent}]'}}
+    ]
+    spare = {"currentHealthy": 3, "disruptionsAllowed": 1}
+    checked = {"type": "LoadBalancer", "externalTrafficPolicy": "Local", "ports": [{"port": 80}], "healthCheckNodePort": 30001}
+    setup = [
+        *(*map(pod, ("unbound", "unevicted", "undeleted", "free")), create(SERVICES, "first", spec=checked)),
+        *(
+            covered("twice", "True", spare, spare),
+            covered("ailing", "False", {"currentHealthy": 1}),
+            covered("spare", "True", spare),
+        ),
+        *(
+            denied("unbound", "CREATE", "pods/binding"),
+            denied("unevicted", "CREATE", "pods/eviction"),
+            denied("undeleted", "DELETE", "pods"),
+        ),
+        denied("unknown", "CREATE", "configmaps", "object.absent == 1"),
+        policy("mutating", "unmutated", "CREATE", "configmaps", {}, mutations=broken, reinvocationPolicy="Never"),
+    ]
+    refused = [
+        *(
+            _bind("unbound"),
+            _evict("unevicted"),
+            delete(PODS, "undeleted"),
+            create(CONFIG_MAPS, "unknown"),
+            create(CONFIG_MAPS, "unmutated"),
+        ),
+        *(
+            _evict("twice"),
+            _evict("ailing"),
+            _evict("free", preconditions={"resourceVersion": "1"}),
+            create(SERVICES, "second", spec=checked),
+        ),
+    ]
+    service = {"metadata": {"name": "dry"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
+    dry = _bind("free", "?dryRun=All"), _evict("spare", dryRun=["All"]), send("POST", SERVICES, "", service, "?dryRun=All")
+    return _script(setup, forbidden(*refused, *dry))
+
+
+SCRIPTS = limits, full_quotas, privileges, policies
