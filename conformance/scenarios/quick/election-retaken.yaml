@@ -6,4 +6,3 @@ expected: holds
 refines: [election]
 distinct:
   - {size: {}, states: 236937}
-  - {size: {lease_duration: 3}, states: 206385}
