@@ -117,7 +117,9 @@ class Execution:
         self._actions = deque(script.setup if setup is None else script.actions)
         self._rules = () if setup is None else script.rules
         self.history = self._history(setup)
-        self._api: Api = Api(self.history, setup._api.transactions if setup else (), self._before_access, self._written)
+        self._api: Api = Api(
+            self.history, script.access, setup._api.transactions if setup else (), self._before_access, self._written
+        )
         self._starts = starts(script, self.history)
         self._processes: dict[str, Running] = {}
         self._connections: dict[str, list[Connection]] = {}

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History, Objects, Rule
+from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
@@ -77,6 +78,8 @@ class Script(NamedTuple):
     """Whether these kubelets also register their nodes, and renew their Leases."""
     disturbed: Collection[str] = ()
     """Faults happen only at watches of and requests about these kinds or subresources (`jobs/status`). Empty means all."""
+    access: Access = OPEN
+    """With RBAC, each execution takes longer to start, as the store has the built-in roles."""
 
 
 def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:

@@ -40,6 +40,7 @@ class Api:
     def __init__(
         self,
         history: History,
+        access: Access,
         transactions: Sequence[StoreRequest],
         before_access: Callable[[Request], None],
         after_write: Callable[[Write], None],
@@ -51,7 +52,7 @@ class Api:
         for transaction in transactions:
             self._store.do(transaction, 0)
         caches = storage.run(storage.WatchCaches.start(bugs=NO_BUGS), lambda request: self._store.do(request, 0).answer)
-        self._server = ApiServer(caches, bugs=NO_BUGS, access=Access("RBAC"))
+        self._server = ApiServer(caches, bugs=NO_BUGS, access=access)
 
     def bootstrap(self) -> None:
         """Create the objects that every cluster has."""

@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
+from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -216,9 +217,8 @@ def privileges() -> Script:
         *(patch(CLUSTER_ROLES, "own", aggregationRule=everything), patch(CLUSTER_ROLES, "all", aggregationRule=None)),
         *(patch(CLUSTER_ROLES, "cluster-admin", metadata={"labels": WEB}), delete(CLUSTER_ROLES, "own"), token("bot")),
     ]
-    return _script(
-        setup, forbidden(as_user("dev", *escalations), token("bot", spec=of_pod), token("bot", metadata={"uid": "other"}))
-    )
+    foreign = token("bot", spec=of_pod), token("bot", metadata={"uid": "other"})
+    return _script(setup, forbidden(as_user("dev", *escalations), *foreign))._replace(access=Access("RBAC"))
 
 
 def policies() -> Script:
