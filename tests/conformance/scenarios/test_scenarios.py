@@ -14,7 +14,7 @@ from kubeproof.conformance.scenarios.refine import map_for
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, load, shipped
 
 
-@pytest.mark.slow  # `kubeproof verify` does the same
+@pytest.mark.slow  # `kubeproof verify` does the same, at the smallest pinned size
 @pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
 def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
@@ -30,10 +30,10 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
 
 @pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
 def test_every_pinned_count_is_right(path: Path) -> None:
-    usual = load(path.stem).size
+    usual, smallest = load(path.stem).size, load(path.stem).smallest().size
     for pinned in load(path.stem).distinct:
-        if pinned.size == usual:
-            continue  # explored above
+        if pinned.size in (usual, smallest):
+            continue  # explored above, or by `kubeproof verify`
         settings = [f"{key}={value}" for key, value in pinned.size.items()]
         assert explore(path.stem, settings, Limits()).details["distinct"] == pinned.states
 
