@@ -137,7 +137,8 @@ func newestSnapshot(snapshots raft.SnapshotStore) (*raft.SnapshotMeta, error) {
 // entriesAfter returns the entries that continue a snapshot.
 //
 // When the library installs a snapshot that contradicts its log, it leaves the later entries in the store until a
-// leader overwrites them. The Raft paper discards them (figure 13), and so does the trace.
+// leader overwrites them. The Raft paper discards them (figure 13), and so does the trace
+// (https://github.com/hashicorp/raft/issues/697).
 func entriesAfter(snapshot *raft.SnapshotMeta, logs raft.LogStore) ([]*raft.Log, error) {
 	last, err := logs.LastIndex()
 	if err != nil {

@@ -35,10 +35,10 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Programs:
 @pytest.mark.parametrize("library", [case(library) for library in COMPILERS])
 def test_sound_runs_hold(library: str, programs: Programs, tmp_path: Path) -> None:
     runs = list(fault_runs(programs(library), tmp_path / "traces", range(1, 9)))
-    assert [run.seed for run in runs] == [*range(1, 9)]
+    assert [(run.seed, run.panic) for run in runs] == [(seed, None) for seed in range(1, 9)]
     for run in runs:
         run.checked.require("election_safety", "log_matching", "state_machine_safety", "durable_state")
-    text = "".join(path.read_text() for path in (tmp_path / "traces").iterdir())
+    text = "".join(path.read_text() for path in (tmp_path / "traces").glob("*.ndjson"))
     assert all(f'"fact":"{fact}"' in text for fact in ("start", "vote", "role", "append", "commit", "apply", "snapshot"))
 
 

@@ -140,7 +140,7 @@ impl<C: RaftTypeConfig<NodeId = u64>, L: RaftLogStorage<C>> RaftLogStorage<C> fo
     async fn purge(&mut self, up_to: LogId<u64>) -> Stored<()> {
         // A purge beyond the applied entries belongs to an installation, which the state machine records.
         if index(&up_to) <= self.trace.applied() {
-            self.trace.write("snapshot", json!({"index": index(&up_to), "term": term(&up_to.leader_id)}));
+            self.trace.write("snapshot", json!({"index": index(&up_to), "term": term(&up_to.leader_id), "restored": false}));
         }
         self.log.purge(up_to).await
     }
@@ -188,7 +188,7 @@ impl<C: RaftTypeConfig<NodeId = u64>, M: RaftStateMachine<C>> RaftStateMachine<C
     async fn install_snapshot(&mut self, meta: &SnapshotMeta<u64, C::Node>, data: Box<C::SnapshotData>) -> Stored<()> {
         self.machine.install_snapshot(meta, data).await?;
         let (index, term) = position(meta.last_log_id);
-        let fact = json!({"index": index, "term": term});
+        let fact = json!({"index": index, "term": term, "restored": true});
         self.trace.write("snapshot", with_membership(fact, meta.last_membership.membership()));
         Ok(())
     }

@@ -47,9 +47,9 @@ pub struct Trace<C: RaftTypeConfig> {
 
 impl<C: RaftTypeConfig<NodeId = u64>> Trace<C> {
     pub fn new(id: u64, command: fn(&C::Entry) -> Vec<u8>, out: Box<dyn Write + Send>) -> Self {
-        let trace = Self { id, command, out: Mutex::new(Some(out)), applied: AtomicU64::new(0) };
-        trace.write_line(json!({"kubeproof": "raft-facts", "version": 1, "source": "openraft"}));
-        trace
+        let mut out = Some(out);
+        write_line(&mut out, json!({"kubeproof": "raft-facts", "version": 1, "source": "openraft"}));
+        Self { id, command, out: Mutex::new(out), applied: AtomicU64::new(0) }
     }
 
     pub fn applied(&self) -> u64 {
@@ -91,16 +91,16 @@ impl<C: RaftTypeConfig<NodeId = u64>> Trace<C> {
     }
 
     pub fn write(&self, name: &str, mut fact: Value) {
+        let mut out = self.out.lock().unwrap(); // The time is read under the lock, so that it never goes back in the file.
         let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as u64;
         (fact["node"], fact["fact"], fact["time"]) = (self.id.to_string().into(), name.into(), time.into());
-        self.write_line(fact);
+        write_line(&mut out, fact);
     }
+}
 
-    fn write_line(&self, line: Value) {
-        let mut out = self.out.lock().unwrap();
-        if let Some(Err(error)) = out.as_mut().map(|out| out.write_all(format!("{line}\n").as_bytes())) {
-            eprintln!("the Raft trace of {} ends here: {error}", self.id);
-            *out = None;
-        }
+fn write_line(out: &mut Option<Box<dyn Write + Send>>, line: Value) {
+    if let Some(Err(error)) = out.as_mut().map(|out| out.write_all(format!("{line}\n").as_bytes())) {
+        eprintln!("the Raft trace ends here: {error}");
+        *out = None;
     }
 }

@@ -1,5 +1,6 @@
 //! `tikv_raft_faults FOLDER FIRST_SEED LAST_SEED [BUG]` writes the trace of a cluster under faults for each seed.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
 
@@ -78,6 +79,13 @@ impl Storage for Disk {
     }
 }
 
+/// A Ready that the node can read from its storage, but that a crash would lose.
+struct PendingWrite {
+    number: u64,
+    disk_before: Disk,
+    messages: Vec<Message>,
+}
+
 struct Cluster {
     random: Rng,
     trace: File,
@@ -86,6 +94,8 @@ struct Cluster {
     nodes: Vec<RecordedNode<Disk>>,
     is_cut_off: [bool; NODES as usize],
     in_flight: Vec<Message>,
+    writes_are_asynchronous: bool,
+    pending: [VecDeque<PendingWrite>; NODES as usize],
 }
 
 impl Cluster {
@@ -100,8 +110,10 @@ impl Cluster {
             max_size_per_msg: random.u64(1..100),
             ..Config::default()
         };
-        let (nodes, is_cut_off, in_flight) = Default::default();
-        let mut cluster = Self { random, trace, bug: bug.into(), config, nodes, is_cut_off, in_flight };
+        let writes_are_asynchronous = random.bool();
+        let (nodes, is_cut_off, in_flight, pending) = Default::default();
+        let mut cluster =
+            Self { random, trace, bug: bug.into(), config, nodes, is_cut_off, in_flight, writes_are_asynchronous, pending };
         for id in 1..=NODES {
             // The founders begin with a snapshot, because the others can learn the first membership only from one.
             let mut disk = Disk::default();
@@ -130,7 +142,9 @@ impl Cluster {
     }
 
     fn restart(&mut self, at: usize) {
-        self.nodes[at] = self.start(at as u64 + 1, self.nodes[at].store().clone());
+        let lost = std::mem::take(&mut self.pending[at]).pop_front();
+        let disk = lost.map_or_else(|| self.nodes[at].store().clone(), |write| write.disk_before);
+        self.nodes[at] = self.start(at as u64 + 1, disk);
     }
 
     fn step(&mut self) {
@@ -138,6 +152,12 @@ impl Cluster {
         // Sometimes several steps end up in one Ready.
         while self.random.u8(..5) > 0 && self.nodes[at].has_ready() {
             self.handle_ready(at);
+        }
+        while self.random.bool() && !self.pending[at].is_empty() {
+            let write = self.pending[at].pop_front().unwrap();
+            self.nodes[at].stored(write.number);
+            self.in_flight.extend(write.messages);
+            self.nodes[at].on_persist_ready(write.number);
         }
     }
 
@@ -194,6 +214,7 @@ impl Cluster {
             return self.restart(at);
         }
         let disk = node.mut_store();
+        let disk_before = disk.clone();
         if !ready.snapshot().is_empty() {
             disk.install(ready.snapshot().get_metadata());
         }
@@ -207,15 +228,21 @@ impl Cluster {
         if crash == 1 {
             return self.restart(at);
         }
-        node.stored();
-        self.in_flight.extend(ready.take_persisted_messages());
-        let mut committed = ready.take_committed_entries();
-        let mut light = node.advance_append(ready);
-        if let Some(commit) = light.commit_index() {
-            node.mut_store().hard_state.commit = commit;
+        let (number, messages, mut committed) = (ready.number(), ready.take_persisted_messages(), ready.take_committed_entries());
+        // A node must not go on before its snapshot is durable.
+        if self.writes_are_asynchronous && ready.snapshot().is_empty() {
+            self.pending[at].push_back(PendingWrite { number, disk_before, messages });
+            node.advance_append_async(ready);
+        } else {
+            node.stored(number);
+            self.in_flight.extend(self.pending[at].drain(..).flat_map(|write| write.messages).chain(messages));
+            let mut light = node.advance_append(ready);
+            if let Some(commit) = light.commit_index() {
+                node.mut_store().hard_state.commit = commit;
+            }
+            self.in_flight.extend(light.take_messages());
+            committed.extend(light.take_committed_entries());
         }
-        self.in_flight.extend(light.take_messages());
-        committed.extend(light.take_committed_entries());
         for entry in &committed {
             apply(node, entry);
         }

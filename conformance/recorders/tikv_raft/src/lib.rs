@@ -23,7 +23,8 @@ pub struct RecordedNode<T: Storage> {
     vote: u64,
     commit: u64,
     base: u64,
-    has_unstored: bool,
+    /// The numbers of the Readys that have something to write, and are not durable yet.
+    unstored: Vec<u64>,
 }
 
 impl<T: Storage> RecordedNode<T> {
@@ -45,18 +46,17 @@ impl<T: Storage> RecordedNode<T> {
         let start = json!({"term": term, "vote": vote, "commit": commit, "applied": applied,
             "base": base, "base_term": base_term, "entries": entries(&stored)});
         let role = StateRole::Follower;
-        let mut recorded = Self { node, out: Some(Box::new(out)), role, term, vote, commit, base, has_unstored: false };
+        let mut recorded = Self { node, out: Some(Box::new(out)), role, term, vote, commit, base, unstored: vec![] };
         recorded.write_line(json!({"kubeproof": "raft-facts", "version": 1, "source": "tikv/raft-rs"}));
         recorded.write_fact("start", with_membership(start, &state.conf_state));
         Ok(recorded)
     }
 
-    /// Records that the snapshot, the entries and the hard state of the last Ready are durable.
-    ///
-    /// Call it before the Ready's persisted messages leave, and before the next Ready is taken.
-    pub fn stored(&mut self) {
-        if std::mem::take(&mut self.has_unstored) {
-            self.write_fact("stored", json!({}));
+    /// Records that the Ready with this number is durable, and all before it. Call it before its persisted messages leave.
+    pub fn stored(&mut self, number: u64) {
+        if self.unstored.first().is_some_and(|&first| first <= number) {
+            self.unstored.retain(|&each| each > number);
+            self.write_fact("stored", json!({"write": number}));
         }
     }
 
@@ -76,25 +76,25 @@ impl<T: Storage> RecordedNode<T> {
             self.record_role(role, term);
         }
         if (term, vote) != (self.term, self.vote) {
-            (self.term, self.vote, self.has_unstored) = (term, vote, true);
+            (self.term, self.vote) = (term, vote);
             match vote {
-                raft::INVALID_ID => self.write_fact("term", json!({"term": term})),
-                _ => self.write_fact("vote", json!({"term": term, "vote": vote})),
+                raft::INVALID_ID => self.record_write(&ready, "term", json!({"term": term})),
+                _ => self.record_write(&ready, "vote", json!({"term": term, "vote": vote})),
             }
         }
         if !ready.snapshot().is_empty() {
             let snapshot = ready.snapshot().get_metadata();
-            (self.base, self.has_unstored) = (snapshot.index, true);
+            self.base = snapshot.index;
             let fact = json!({"index": snapshot.index, "term": snapshot.term});
-            self.write_fact("snapshot", with_membership(fact, snapshot.get_conf_state()));
+            self.record_write(&ready, "snapshot", with_membership(fact, snapshot.get_conf_state()));
         }
         // A Ready sums up many steps. A new leader got its older entries and its commit index before it was elected.
         let own = ready.entries().partition_point(|entry| !is_elected || entry.term < term);
-        self.record_append(&ready.entries()[..own]);
+        self.record_append(&ready, &ready.entries()[..own]);
         self.record_commit(self.node.raft.raft_log.committed);
         if is_elected {
             self.record_role(role, term);
-            self.record_append(&ready.entries()[own..]);
+            self.record_append(&ready, &ready.entries()[own..]);
         }
         ready
     }
@@ -115,6 +115,10 @@ impl<T: Storage> RecordedNode<T> {
 
     /// `RawNode::apply_conf_change`, recorded.
     pub fn apply_conf_change(&mut self, change: &impl ConfChangeI) -> raft::Result<ConfState> {
+        // A leader may have committed more since its last Ready, by the old membership.
+        if (self.role, self.term) == (StateRole::Leader, self.node.raft.term) {
+            self.record_commit(self.node.raft.raft_log.committed);
+        }
         let membership = self.node.apply_conf_change(change)?;
         self.write_fact("config", with_membership(json!({}), &membership));
         Ok(membership)
@@ -131,11 +135,16 @@ impl<T: Storage> RecordedNode<T> {
         self.write_fact("role", json!({"role": name, "term": term}));
     }
 
-    fn record_append(&mut self, appended: &[Entry]) {
+    fn record_append(&mut self, ready: &Ready, appended: &[Entry]) {
         if let Some(first) = appended.first() {
-            self.has_unstored = true;
-            self.write_fact("append", json!({"index": first.index, "entries": entries(appended)}));
+            self.record_write(ready, "append", json!({"index": first.index, "entries": entries(appended)}));
         }
+    }
+
+    fn record_write(&mut self, ready: &Ready, name: &str, mut fact: Value) {
+        self.unstored.push(ready.number());
+        fact["write"] = ready.number().into();
+        self.write_fact(name, fact);
     }
 
     fn record_commit(&mut self, index: u64) {
@@ -149,7 +158,7 @@ impl<T: Storage> RecordedNode<T> {
     fn record_compaction(&mut self) {
         if let Some((index, term)) = compacted(self.node.store()).ok().filter(|&(index, _)| index > self.base) {
             self.base = index;
-            self.write_fact("snapshot", json!({"index": index, "term": term}));
+            self.write_fact("snapshot", json!({"index": index, "term": term, "restored": false}));
         }
     }
 
