@@ -72,7 +72,8 @@ class Order:
         return time
 
     def _failure(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> Failure:
-        if self._goes_back is None or not isinstance(error, Violation):
+        # Threads read the clock before they take the lock of a file. If the file is ordered, its times prove nothing against it.
+        if self._goes_back is None or self.is_exact or not isinstance(error, Violation):
             return Failure(number, fact, error)
         reason = "time: expected the facts of a node in the order of their times, but this one is older than the one before"
         return Failure(*self._goes_back, CannotBeJudged(f"{reason}; print them under one lock, or sort them"))

@@ -190,6 +190,18 @@ def test_what_raft_allows_holds(facts: list[Fact]) -> None:
     assert outcome([ORDERED, *facts]) == outcome(*by_node(facts)) == ("holds", "")
 
 
+def test_times_that_go_back_do_not_hide_a_violation_in_an_ordered_file() -> None:
+    facts = [*STARTS, say(1, "term", term=2, time=9), say(1, "term", term=1, time=8)]
+    assert outcome([ORDERED, *facts])[0] == "monotone_term"
+
+
+def test_a_stored_vote_need_not_cover_the_entries_that_another_thread_writes() -> None:
+    *votes, role = elect(1, 1, 2)
+    written = [ORDERED, *STARTS, *votes, say(1, "stored"), say(2, "stored"), role, *append(1, A, 1, 2)]
+    assert outcome([*written, say(2, "stored", index=0), restart(2, entries=[])]) == ("holds", "")
+    assert outcome([*written, say(2, "stored"), restart(2, entries=[])])[0] == "durable_state"
+
+
 DAMAGES = {
     "a node that the others need": ([each for each in APPLIED if each["node"] != 2], "node 2 has no facts"),
     "a node that they do not need": ([each for each in APPLIED if each["node"] != 3], "expected facts of node 3"),
