@@ -2,6 +2,7 @@
 
 system                            the settings, and the system that they describe
 items  symmetry  state            objects without generated names, and the state made of them
+reductions                        what a state can omit
 server  components  dialogue      the code of impl/, each call remembered by what it reads
 workloads  syncs  steps  faults   what can happen
 properties  narration             guarantees and hazards, steps as sentences

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     in_etcd,
     postponed,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, spent
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, dropped, spent
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Effect, Lost, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
@@ -43,15 +43,15 @@ class Faults:
     """Makes the moves of one kind of fault."""
 
     def __init__(self, steps: Steps, fault: str, masters: int, etcd: str) -> None:
-        self._steps, self._fault, self._masters, self._etcd = steps, fault, masters, etcd
+        self._steps, self.fault, self._masters, self._etcd = steps, fault, masters, etcd
 
     def moves(self, state: State) -> Iterator[Move]:
         """Yield the faults that can happen in a state."""
-        fault, after = self._fault, spent(state, FAULTS)
+        fault, after = self.fault, spent(state, FAULTS)
         if fault in (NODE, NONE) or (fault == PAUSE and self._masters == 1):
             return
         if after is None:
-            yield Move(fault, state, beyond=FAULTS)
+            yield dropped(fault, FAULTS)
         elif fault == MACHINE:
             yield from self._machine(state, after)
         elif fault == RESTORE:

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping
-from functools import cached_property
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache, cached_property
 from typing import Any, ClassVar
 from zlib import crc32
 
@@ -26,9 +26,6 @@ CONTAINERS, OUTAGES = "containers", "outages"
 NOW = START + 3600
 """All stored times are START, so by now every backoff has ended."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
-
-Renaming = Mapping[str, str]
-"""The new token for each old one."""
 
 
 class Item:
@@ -60,7 +57,7 @@ class Item:
         """Return the item of a value as it is."""
         return cls(json.dumps(value, sort_keys=True))
 
-    def renamed(self, renaming: Renaming) -> Item:
+    def renamed(self, renaming: Mapping[str, str]) -> Item:
         """Return the item with other tokens. The renaming must have all of its own."""
         new = tuple([renaming[each] for each in self.tokens])
         if new not in self._renamed:
@@ -106,6 +103,27 @@ class Item:
 
 
 Items = tuple[Item, ...]
+
+
+class Renaming(dict[str, str]):
+    """The new token for each old one. It never changes, and remembers each `item` that it has renamed."""
+
+    __hash__ = object.__hash__  # type: ignore[assignment]
+
+    def __init__(self, pairs: Iterable[tuple[str, str]]) -> None:
+        super().__init__(pairs)
+        self.item: Callable[[Item], Item] = cache(lambda item: item.renamed(self))
+
+    @cached_property
+    def inverse(self) -> Renaming:
+        """The renaming that undoes this one."""
+        return Renaming.of(tuple([(new, old) for old, new in self.items()]))
+
+    @staticmethod
+    @cache
+    def of(pairs: tuple[tuple[str, str], ...]) -> Renaming:
+        """Return the same Python object for equal pairs."""
+        return Renaming(pairs)
 
 
 def stored(value: Object, token: str) -> Item:

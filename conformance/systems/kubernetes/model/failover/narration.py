@@ -78,8 +78,8 @@ class _Narrator:
         if move.begun is not None and not move.begun.is_in_flight:
             text += f"; {self._missing(move.begun)}"
         narrated = Narrated(*[TOKEN.sub(lambda found: self._name(found[0]), each) for each in (actor, text)])
-        assert move.renaming is not None
-        self._names = {new: self._name(old) for old, new in move.renaming.items()}
+        for renaming in filter(None, move.renamings):
+            self._names = {new: self._name(old) for old, new in renaming.items()}
         return narrated
 
     def _name(self, token: str) -> str:
@@ -106,6 +106,10 @@ class _Narrator:
                 return process, sentence(
                     f"{subject}, with a stale cache of {_COLLECTIONS[move.ended.collection]},", filter(None, writes)
                 )
+            case steps.CATCH_UP if move.holder == BACKUP:
+                return "etcd", "an administrator takes a new backup of etcd"
+            case steps.CATCH_UP if move.holder == REPLICA:
+                return "apiserver", "the API server that lags catches up"
             case steps.CATCH_UP:
                 return process, f"the cache of {subject} catches up"
             case steps.EXIT:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from functools import cache
+from functools import cache, lru_cache
 from random import Random
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.model.failover import reductions
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, stored
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT
 from kubeproof.impl.apiserver import storage
@@ -44,12 +45,18 @@ class Served(NamedTuple):
 
 def item_of(request: Request) -> Item:
     """Return a request as an item. Its key is that of its target, which has no name yet if the server generates one."""
-    resource, namespace = collection_of(request.path)
-    body = json.loads(request.body) if request.body else None
-    name = request.path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
+    return _item_of(request.method, request.path, request.url, tuple(request.headers.items()), request.body)
+
+
+@lru_cache(1 << 14)
+def _item_of(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
+    resource, namespace = collection_of(path)
+    body = json.loads(content) if content else None
+    if body and method == "PUT" and path.endswith("/status"):
+        body = reductions.essential(body)
+    name = path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
     name = name or (body or {})["metadata"].get("name", "")
-    fields = {"method": request.method, "url": request.url, "headers": dict(request.headers), "body": body}
-    return Item.of(fields | {"key": f"{resource.plural}/{name}"})
+    return Item.of({"method": method, "url": url, "headers": dict(headers), "body": body, "key": f"{resource.plural}/{name}"})
 
 
 def request_of(item: Item) -> Request:

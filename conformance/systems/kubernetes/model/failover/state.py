@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
 from functools import cache, lru_cache
-from itertools import count
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTAGES, TOKEN, Item, Items, Renaming
-from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import automorphisms, renamed
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDULER, Effect, Exchange, Task, concerned
+from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, automorphisms, renamed
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDULER, Exchange, Task
 
 CURRENT, FORMER, NETWORK, REPLICA, BACKUP = "current", "former", "network", "replica", "backup"
 """Who has a delay: the process that is in charge, a paused former leader, nobody, an API server that lags, or a backup."""
@@ -40,6 +38,9 @@ class Delay(NamedTuple):
         return self.holder == CURRENT and (self.task == task or self.task.kind == task.kind == SCHEDULER)
 
 
+Delays = tuple[Delay, ...]
+
+
 class Left(NamedTuple):
     """How often each of these may still happen."""
 
@@ -63,12 +64,13 @@ class State(NamedTuple):
     """`marks` says what the last step has done that a property is about."""
 
     items: Items
-    delays: tuple[Delay, ...]
+    delays: Delays
     left: Left
     past: Past = Past()
     marks: frozenset[str] = frozenset()
 
 
+@lru_cache(1 << 16)
 def in_etcd(items: Items) -> Items:
     """Return the stored objects."""
     return tuple([each for each in items if each.collection not in (CONTAINERS, OUTAGES)])
@@ -80,49 +82,70 @@ def postponed(exchange: Exchange) -> Item:
     return Item.of(exchange.request.value | ({"about": exchange.before.uid} if exchange.before else {}))
 
 
-def missed(delay: Delay, items: Items) -> int:
+@cache
+def missed(cached: Items, current: Items) -> int:
     """Return how many objects of one kind have changed that a stale cache or a backup lacks, at most."""
-    current = in_etcd(items) if delay.holder == BACKUP else concerned(items, delay.task, delay.collection)
-    keys = {each.key for each in {*current}.symmetric_difference(delay.items)}
+    keys = {each.key for each in {*current}.symmetric_difference(cached)}
     return max(Counter([key.partition("/")[0] for key in keys]).values(), default=0)
 
 
-def outdated(delay: Delay, effect: Effect) -> Delay:
-    """Return a delay after others have changed objects."""
-    return delay._replace(items=tuple([each.outdated if each.key in effect.changed else each for each in delay.items]))
+@cache
+def carried(delays: Delays, kept: Delay | None, changed: frozenset[str], renaming: Renaming) -> tuple[Delays, Renaming]:
+    """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention.
+
+    The objects with the keys `changed` are outdated from now on, except in the delay that is `kept`.
+    """
+    old = [_outdated(each, changed) for each in delays] + ([kept] if kept else [])
+    old.sort(key=lambda each: each[:3])
+    gone = [token for token in dict.fromkeys([token for each in old for token in _tokens(each)]) if token not in renaming]
+    renaming = _extended(renaming, tuple(gone))
+    return tuple([_renamed(each, renaming) for each in old]), renaming
 
 
-def carried(delays: tuple[Delay, ...], effect: Effect, *, has_symmetry: bool) -> tuple[tuple[Delay, ...], Renaming]:
-    """Return the delays with the names of the state after an effect, and the renaming from the state before."""
-    mentioned = [token for each in delays for token in _tokens(each.task, each.items)]
-    gone = (f"pod-{number}" for number in count(FIRST_GONE))
-    lost = {token: next(gone) for token in dict.fromkeys(mentioned) if token not in effect.renaming}
-    found = []
-    for same in _automorphisms(effect.items) if has_symmetry else (None,):
-        renaming = {old: same[new] if same else new for old, new in effect.renaming.items()} | lost
+def least(delays: Delays, items: Items) -> tuple[Delays, Renaming | None]:
+    """Return the least delays among those that differ only in interchangeable pods and nodes, and the renaming to these."""
+    found: list[tuple[Delays, Renaming | None]] = [(delays, None)]
+    for same in automorphisms(items):
+        gone = [token for each in delays for token in _tokens(each) if token not in same]
+        renaming = _keeping(same, tuple(gone))
         found.append((tuple([_renamed(each, renaming) for each in delays]), renaming))
     return found[0] if len(found) == 1 else min(found, key=lambda each: [*map(_order, each[0])])
 
 
-_automorphisms = lru_cache(1 << 18)(automorphisms)
+def renamed_state(state: State, renaming: Renaming) -> State:
+    """Return a state with other names. The renaming must have all of its own."""
+    delays = tuple([_renamed(each, renaming) for each in state.delays])
+    return state._replace(items=renamed(state.items, renaming), delays=delays)
 
 
-@lru_cache(1 << 16)
-def _tokens(task: Task, items: Items) -> tuple[str, ...]:
-    def mentions() -> Iterator[str]:
-        yield from TOKEN.findall(task.name)
-        for item in sorted(items, key=lambda each: each.shape):
-            yield from item.tokens
-
-    return tuple(dict.fromkeys(mentions()))
+def _outdated(delay: Delay, changed: frozenset[str]) -> Delay:
+    return Delay(*delay[:3], tuple([each.outdated if each.key in changed else each for each in delay.items]))
 
 
+@cache
+def _extended(renaming: Renaming, gone: tuple[str, ...]) -> Renaming:
+    return Renaming.of((*renaming.items(), *[(token, f"pod-{number}") for number, token in enumerate(gone, FIRST_GONE)]))
+
+
+@cache
+def _keeping(renaming: Renaming, gone: tuple[str, ...]) -> Renaming:
+    return Renaming.of((*renaming.items(), *zip(gone, gone, strict=True)))
+
+
+@cache
+def _tokens(delay: Delay) -> tuple[str, ...]:
+    mentions = [token for item in sorted(delay.items, key=BY_SHAPE) for token in item.tokens]
+    return tuple(dict.fromkeys([*TOKEN.findall(delay.task.name), *mentions]))
+
+
+@cache
 def _renamed(delay: Delay, renaming: Renaming) -> Delay:
     kind, name, node = delay.task
     task = Task(kind, renaming.get(name, name), renaming.get(node, node))
-    items = tuple([each.renamed(renaming) for each in delay.items]) if delay.is_in_flight else renamed(delay.items, renaming)
+    items = tuple(map(renaming.item, delay.items)) if delay.is_in_flight else renamed(delay.items, renaming)
     return Delay(delay.holder, task, delay.collection, items)
 
 
+@cache
 def _order(delay: Delay) -> tuple[Task, list[tuple[int, tuple[str, ...]]]]:
     return delay.task, [(each.shape, each.tokens) for each in delay.items]

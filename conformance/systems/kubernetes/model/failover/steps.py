@@ -6,42 +6,53 @@ while others go on, or a controller misses a change of its objects, and later sy
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
+from kubeproof.conformance.systems.kubernetes.model.failover import reductions
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, Renaming
 from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
-from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+    BACKUP,
+    CURRENT,
+    FORMER,
+    Delay,
+    Delays,
+    Left,
+    Past,
+    State,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, USER, Effect, Sync, Syncs, Task, concerned
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, NEW, OWNERS, Workload, image_of, of, template
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
-from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.requests import JOBS, NODES, PODS
 from kubeproof.impl.controllers.pods import is_active
 
 FAULTS, DELAYS, DELETIONS, SCALINGS, UPDATES = "faults", "delays", "deletions", "scalings", "updates"
 SYNC, BEGIN, STALE, CATCH_UP, ARRIVE, EXIT = "sync", "begin a sync", "stale sync", "catch up", "late request", "exit"
 DISCONNECT, RECONNECT = "disconnect", "reconnect"
 A_USER = Task(USER)
+ALL_AWAITED = frozenset((*OWNERS, "pods"))
 
 
 class Move(NamedTuple):
     """A step to the state `after`, with what is needed to word it. All but `after` has the names of the state before.
 
     `task` has acted, in the process of this `holder`. `begun` is a delay that begins with the step, and `ended` one that it has
-    used. A step that is `beyond` a bound is not taken.
+    used. The `renamings` lead to the names of `after`, one after the other. A step that is `beyond` a bound is not taken.
     """
 
     name: str
     after: State
     task: Task = A_USER
     effect: Effect | None = None
-    renaming: Renaming | None = None
+    renamings: tuple[Renaming | None, ...] = ()
     holder: str = CURRENT
     begun: Delay | None = None
     ended: Delay | None = None
@@ -68,8 +79,10 @@ class Steps:
     """Makes the moves of states."""
 
     def __init__(self, settings: Settings, bugs: Bugs) -> None:
-        self.settings, self.syncs = settings, Syncs(bugs, has_symmetry=settings.has_symmetry)
-        self._carried = cache(self._carry)
+        self.settings = settings
+        self._keeps_counted = BACKUP in settings.keepers and settings.workload.resource == JOBS
+        self.syncs = Syncs(bugs, has_symmetry=settings.has_symmetry, has_backup=self._keeps_counted)
+        self._settled = cache(self._settle)
         self._missable, self._wishes, self.prefixes = cache(_missable), cache(self._operations), cache(self._prefixes)
 
     def first_objects(self) -> Items:
@@ -91,40 +104,58 @@ class Steps:
     def moves(self, state: State) -> Iterator[Move]:
         """Yield the moves of a state that are no faults of the control plane."""
         for sync in self.possible(state):
+            if not state.left.delays:  # as in most states, so this is the short way
+                after, renamings, beyond = self._after(state, sync.effect)
+                yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond)
+                continue
             yield from self.with_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
-            if state.left.delays:
-                for effect, rest in self.prefixes(state.items, sync):
-                    yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+            for effect, rest in self.prefixes(state.items, sync):
+                yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
         for delay in state.delays:
             yield from self._of_delay(state, delay)
         for name, costs, effect in self._wishes(state.items):
-            after = state if costs is None or costs == UPDATES else spent(state, costs)
-            if after is None:
-                yield Move(name, state, beyond=costs)
+            paid = state if costs is None or costs == UPDATES else spent(state, costs)
+            if paid is None:
+                yield dropped(name, costs)
             else:
-                yield from self.with_misses(state, Move(name, after, A_USER, effect, costs=costs))
+                yield from self.with_misses(state, Move(name, paid, A_USER, effect(), costs=costs))
         if not state.left.delays:
-            yield Move(BEGIN, state, beyond=DELAYS)
+            yield dropped(BEGIN, DELAYS)
 
-    def possible(self, state: State) -> list[Sync] | tuple[Sync, ...]:
+    def possible(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the processes in charge can begin with a cache that is up to date."""
-        syncs = self.syncs.fresh(state.items)
-        return [each for each in syncs if not any(one.blocks(each.task) for one in state.delays)] if state.delays else syncs
+        syncs: Sequence[Sync] = self.syncs.fresh(state.items)
+        for delay in state.delays:
+            if delay.holder == CURRENT:
+                syncs = [each for each in syncs if not delay.blocks(each.task)]
+        return syncs
 
     def taken(self, move: Move, kept: Delay | None = None) -> Move:
         """Complete a move: apply its effect to `after`. Like `kept`, requests that it has `begun` follow its own writes."""
         state, effect, begun = move.after, move.effect, move.begun
         assert effect is not None
-        delays, left, renaming = state.delays, state.left, effect.renaming
         if begun is not None:
-            left = left._replace(delays=left.delays - 1)
-            delays, kept = (delays, begun) if begun.is_in_flight else ((*delays, begun), kept)
-        beyond = None
+            delays, kept = (state.delays, begun) if begun.is_in_flight else ((*state.delays, begun), kept)
+            state = State(state.items, delays, _less(state.left, DELAYS), state.past)
+        after, renamings, beyond = self._after(state, effect, kept)
+        return Move(move.name, after, move.task, effect, renamings, move.holder, begun, move.ended, move.costs, beyond)
+
+    def _after(
+        self, state: State, effect: Effect, kept: Delay | None = None
+    ) -> tuple[State, tuple[Renaming | None, ...], str | None]:
+        """Return the state after an effect, the renamings to it, and the bound that it exceeds."""
+        _, delays, left, past, _ = state
+        if self._keeps_counted and not left.faults:
+            effect = self.syncs.without_counted(effect)
+        renaming, same, beyond = effect.renaming, None, None
         if delays or kept:
-            delays, renaming, beyond = self._carried(delays, kept, effect)
-        past = state.past._replace(successes=state.past.successes + effect.successes) if effect.successes else state.past
-        after = State(effect.items, delays, left, past, effect.breaches)
-        return Move(move.name, after, move.task, effect, renaming, move.holder, begun, move.ended, move.costs, beyond)
+            delays, renaming = states.carried(delays, kept, effect.changed, renaming)
+            delays, same, beyond = self._settled(delays, effect.items)
+        if effect.successes:
+            past = past._replace(successes=past.successes + effect.successes)
+        if past.former and not left.delays:
+            past = _anonymous(past)
+        return State(effect.items, delays, left, past, effect.breaches), (renaming, same), beyond
 
     def with_misses(
         self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
@@ -147,36 +178,40 @@ class Steps:
         if BACKUP in holders and move.effect and move.effect.exchanges and all(each.holder != BACKUP for each in state.delays):
             yield self.taken(move._replace(begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
 
-    def _carry(
-        self, delays: tuple[Delay, ...], kept: Delay | None, effect: Effect
-    ) -> tuple[tuple[Delay, ...], Renaming, str | None]:
-        """Return the delays after an effect that can still change something, the renaming, and the bound that they exceed."""
-        delays = (*[states.outdated(each, effect) for each in delays], *([kept] if kept else []))
-        carry = partial(states.carried, effect=effect, has_symmetry=self.settings.has_symmetry)
-        named, renaming = carry(tuple(sorted(delays, key=lambda each: each[:3])))
-        missed = [0 if each.is_in_flight else states.missed(each, effect.items) for each in named]
-        return named, renaming, LAG if max(missed) > self.settings.lag else None
+    def _settle(self, delays: Delays, items: Items) -> tuple[Delays, Renaming | None, str | None]:
+        """Return the delays that can still change these objects, in their canonical form, and the bound that they exceed."""
+        live, beyond = [], None
+        for delay in delays:
+            if not delay.is_in_flight:
+                current = states.in_etcd(items) if delay.holder == BACKUP else concerned(items, delay.task, delay.collection)
+                beyond = LAG if states.missed(delay.items, current) > self.settings.lag else beyond
+            elif reductions.is_futile(delay.items[0], self.syncs.served(items, delay.items[0]).served.code):
+                continue
+            live.append(delay)
+        named, same = states.least(tuple(live), items) if live and self.settings.has_symmetry else (tuple(live), None)
+        return named, same, beyond
 
     def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
         """Yield the moves that use a delay, or end it."""
-        if delay.holder not in (CURRENT, FORMER, NETWORK):
-            return
-        without = state._replace(delays=tuple([each for each in state.delays if each is not delay]))
-        move = Move(ARRIVE, without, delay.task, holder=delay.holder, ended=delay)
+        without = State(state.items, tuple([each for each in state.delays if each is not delay]), state.left, state.past)
+
+        def move(name: str, after: State, effect: Effect) -> Move:
+            return Move(name, after, delay.task, effect, (), delay.holder, None, delay)
+
         if delay.is_in_flight:
             effect = self.syncs.sent(state.items, delay.items[0])
             goes_on = delay.items[1:] and effect.exchanges[0].served.code < 400
             rest = delay._replace(items=delay.items[1:]) if goes_on else None
-            yield from self.with_misses(state, move._replace(effect=effect), frozenset(OWNERS) | {"pods"}, rest)
-        else:
+            yield from self.with_misses(state, move(ARRIVE, without, effect), ALL_AWAITED, rest)
+        elif delay.holder in (CURRENT, FORMER):
             for sync in self.syncs.stale(state.items, delay.task, delay.collection, delay.items):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.
                 has_written = any(key.startswith(f"{delay.collection}/") for key in sync.effect.changed)
                 after = state if has_written and delay.collection not in sync.awaited else without
-                yield from self.with_misses(state, move._replace(name=STALE, after=after, effect=sync.effect), sync.awaited)
+                yield from self.with_misses(state, move(STALE, after, sync.effect), sync.awaited)
         if delay.holder == FORMER or not delay.is_in_flight:
             name = EXIT if delay.is_in_flight else CATCH_UP
-            yield self.taken(move._replace(name=name, effect=self.syncs.effect(state.items, ())))
+            yield self.taken(move(name, without, self.syncs.effect(state.items, ())))
 
     def _prefixes(self, items: Items, sync: Sync) -> list[tuple[Effect, Items]]:
         """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
@@ -185,37 +220,68 @@ class Steps:
         requests = [states.postponed(each) for each in exchanges]
         return [(self.syncs.effect(items, exchanges[:at], outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
 
-    def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
-        """Return what users and the network of the nodes can do: the name, the budget, and the effect."""
+    def _operations(self, items: Items) -> list[tuple[str, str | None, Callable[[], Effect]]]:
+        """Return what users and the network of the nodes can do: the name, the budget, and what computes the effect."""
         workload, replicas = self.settings.workload, self.settings.replicas
         own, path = workload.own(items).value, workload.resource.path(DEFAULT, NAME)
         pods = [each for each in of(items, "pods") if is_active(each.value)]
-        requests = [("delete pod", DELETIONS, send("DELETE", PODS.path(DEFAULT, each.name))) for each in pods]
+        requests = [("delete pod", DELETIONS, _deletion(each.name)) for each in pods]
         if workload.rolls and image_of(own["spec"]["template"]) != NEW:
-            requests.append(("update", UPDATES, send("PATCH", path, {"spec": {"template": template(NEW)}})))
+            requests.append(("update", UPDATES, _update(path)))
         counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.size_field]]
-        requests += [("scale", SCALINGS, send("PATCH", path, {"spec": {workload.size_field: each}})) for each in counts]
-        found: list[tuple[str, str | None, Effect]] = [
-            (name, costs, self.syncs.sent(items, item_of(sent.request())))
-            for name, costs, sent in requests
+        requests += [("scale", SCALINGS, _scaling(path, workload.size_field, each)) for each in counts]
+        found: list[tuple[str, str | None, Callable[[], Effect]]] = [
+            (name, costs, partial(self.syncs.sent, items, request))
+            for name, costs, request in requests
             if costs == UPDATES or costs in self.settings.allowed
         ]
         for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
             outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
             name, costs, change = (RECONNECT, None, (outage, None)) if outage in items else (DISCONNECT, OUTAGES, (None, outage))
-            found.append((name, costs, self.syncs.effect(items, (), (change,))))
+            found.append((name, costs, partial(self.syncs.effect, items, (), (change,))))
         return found
+
+
+@cache
+def _deletion(pod: str) -> Item:
+    return item_of(send("DELETE", PODS.path(DEFAULT, pod)).request())
+
+
+@cache
+def _update(path: str) -> Item:
+    return item_of(send("PATCH", path, {"spec": {"template": template(NEW)}}).request())
+
+
+@cache
+def _scaling(path: str, field: str, count: int) -> Item:
+    return item_of(send("PATCH", path, {"spec": {field: count}}).request())
+
+
+@cache
+def dropped(name: str, bound: str) -> Move:
+    """Return a move that is beyond a bound, and so leads to no state."""
+    return Move(name, State((), (), Left(0, 0, 0, 0, 0)), beyond=bound)
 
 
 def spent(state: State, budget: str) -> State | None:
     """Return the state with one less of a budget, None if it is used up."""
-    left: int = getattr(state.left, budget)
-    return state._replace(left=state.left._replace(**{budget: left - 1})) if left else None
+    return State(state.items, state.delays, _less(state.left, budget), state.past) if getattr(state.left, budget) else None
+
+
+@cache
+def _less(left: Left, budget: str) -> Left:
+    return left._replace(**{budget: getattr(left, budget) - 1})
+
+
+@cache
+def _anonymous(past: Past) -> Past:
+    """Forget the kinds of the former leaders, which matter only for the delays that they can begin."""
+    return past._replace(former=("leader",))
 
 
 def _missable(items: Items, effect: Effect) -> list[tuple[Task, str, Items]]:
     """Return the tasks and collections whose objects an effect changes, each with these objects before."""
-    changed = [one for each in effect.exchanges if each.has_changed for one in (each.before, each.served.after) if one]
+    changed = tuple([one for each in effect.exchanges if each.has_changed for one in (each.before, each.served.after) if one])
     tasks = [Task(each.collection, each.name) for each in items if each.collection in OWNERS]
     return [
         (task, collection, concerned(items, task, collection))

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache, partial
-from itertools import combinations
+from functools import cache, lru_cache, partial
+from itertools import combinations, filterfalse
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import components
+from kubeproof.conformance.systems.kubernetes.model.failover import components, reductions
 from kubeproof.conformance.systems.kubernetes.model.failover.components import OPTIONS, PLACED, UNREACHABLE, End, Reply, Select
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask, Dialogue
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTAGES, OUTDATED, Item, Items, Renaming
@@ -69,12 +69,13 @@ Change = tuple[Item | None, Item | None]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Effect:
-    """The objects after some `exchanges` and some changes `outside` of etcd, canonically named by `renaming`.
+    """The `items` after some `exchanges` and some changes `outside` of etcd, canonically named by `renaming`.
 
     `changed` has the keys of all changed objects, `breaches` what the writes must not have done, and `successes` counts the
     containers that have exited with code 0. Everything but `items` has the names from before.
     """
 
+    before: Items
     exchanges: tuple[Exchange, ...]
     outside: tuple[Change, ...]
     items: Items
@@ -102,14 +103,16 @@ class Lost(NamedTuple):
 class Syncs:
     """Runs the components on the objects of states."""
 
-    def __init__(self, bugs: Bugs, *, has_symmetry: bool) -> None:
+    def __init__(self, bugs: Bugs, *, has_symmetry: bool, has_backup: bool) -> None:
         self._api, self._bugs = Api(bugs.of(ServerBugs())), bugs
         self._named = canonical if has_symmetry else compacted
         self._dialogue = cache(lambda task: Dialogue(self._function(task)))
-        self._shared: dict[Items, Items] = {}
+        self._shared: dict[Any, Any] = {}
         self.fresh, self.stale = cache(self._fresh), cache(self._stale)
         self.failed, self.sent = cache(self._failed), cache(self._sent)
-        self.effect = cache(self._effect)
+        # A restore brings back the pods that a Job has counted, and then it matters whether their containers are still known.
+        self.effect = cache(partial(self._effect, keeps_counted=has_backup))
+        self.without_counted = cache(lambda old: self._effect(old.before, old.exchanges, old.outside, keeps_counted=False))
 
     def _fresh(self, items: Items) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date."""
@@ -118,7 +121,7 @@ class Syncs:
 
     def _stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         """Return the syncs of a task that has older states of its objects in one collection."""
-        current = concerned(items, task, collection)
+        current = _owned(items, task, collection)
         return tuple(self._with_ties(items, task, _Reader((*[each for each in items if each not in current], *cached))))
 
     def _failed(self, items: Items, sync: Sync, lost: Lost) -> Sync:
@@ -128,8 +131,12 @@ class Syncs:
 
     def _sent(self, items: Items, request: Item) -> Effect:
         """Return the effect of a single request."""
-        before = next((each for each in items if each.key == request.key), None)
-        return self.effect(items, (Exchange(request, before, self._api.serve(request, before, f"pod-{FIRST_NEW}")),))
+        return self.effect(items, (self.served(items, request),))
+
+    def served(self, items: Items, request: Item) -> Exchange:
+        """Return what the API server makes of a single request."""
+        before = _by_key(items).get(request.key)
+        return Exchange(request, before, self._api.serve(request, before, f"pod-{FIRST_NEW}"))
 
     def _with_ties(self, items: Items, task: Task, reader: _Reader) -> Iterator[Sync]:
         """Yield the sync. If it deletes pods, it could also choose others that it cannot tell apart from these."""
@@ -155,7 +162,7 @@ class Syncs:
             if type(question) is not Item:
                 return reader.answer(question)
             if not objects:
-                objects.update({each.key: each for each in items})
+                objects.update(_by_key(items))
             before = objects.get(question.key)
             served = self._api.serve(question, before, f"pod-{FIRST_NEW + len(exchanges)}")
             if lost is not None and lost.number == len(exchanges):
@@ -168,26 +175,29 @@ class Syncs:
         end: End = self._dialogue(task)(ask)
         outside: tuple[Change, ...] = ()
         if task.kind == KUBELET:
-            key = f"{CONTAINERS}/{task.node}/{task.name}"
-            before = next((each for each in items if each.key == key), None)
+            before = _by_key(items).get(f"{CONTAINERS}/{task.node}/{task.name}")
             outside = () if before is end.containers else ((before, end.containers),)
         if lost is None and not outside and not any(each.has_changed for each in exchanges):
             return None
         return Sync(task, self.effect(items, tuple(exchanges), outside), end.awaited)
 
-    def _effect(self, items: Items, exchanges: tuple[Exchange, ...], outside: tuple[Change, ...] = ()) -> Effect:
+    def _effect(
+        self, items: Items, exchanges: tuple[Exchange, ...], outside: tuple[Change, ...] = (), *, keeps_counted: bool
+    ) -> Effect:
         """Return the effect of writes and other changes."""
-        objects, changed = {each.key: each for each in items}, set()
+        objects, changed = _by_key(items).copy(), set()
         for before, after in (*[(each.before, each.served.after) for each in exchanges if each.has_changed], *outside):
             if before is not None:
                 changed.add(objects.pop(before.key).key)
             if after is not None:
                 objects[after.key] = after
                 changed.add(after.key)
-        new, renaming = self._named([each for each in objects.values() if not _is_garbage(each)])
+        kept = [*filterfalse(reductions.is_rejected, objects.values())]
+        new, renaming = self._named(kept if keeps_counted else reductions.without_counted(kept))
         breaches = frozenset([breach for each in exchanges if each.has_changed for breach in _breaches(each)])
-        successes = sum(_has_succeeded(after) and not _has_succeeded(before) for before, after in outside)
-        return Effect(exchanges, outside, self._shared.setdefault(new, new), renaming, frozenset(changed), breaches, successes)
+        successes = sum([_has_succeeded(after) and not _has_succeeded(before) for before, after in outside])
+        new, keys, breaches = [self._shared.setdefault(each, each) for each in (new, frozenset(changed), breaches)]
+        return Effect(items, exchanges, outside, new, renaming, keys, breaches, successes)
 
     def _function(self, task: Task) -> Callable[[Ask], End]:
         of_controllers, of_clients = self._bugs.of(ControllerBugs()), self._bugs.of(ClientBugs())
@@ -232,6 +242,11 @@ class _Reader:
         return tuple([each for each in self._collections.get(collection, ()) if value in _indexed(each, index)])
 
 
+@lru_cache(1 << 12)
+def _by_key(items: Items) -> dict[str, Item]:
+    return {each.key: each for each in items}
+
+
 @cache
 def _indexed(item: Item, index: Index) -> frozenset[Hashable]:
     return frozenset(index(item.value))
@@ -257,8 +272,14 @@ def is_healthy(node: Item) -> bool:
     return node.value["status"]["conditions"][0]["status"] == "True" and not node.value["spec"].get("taints")
 
 
-def concerned(items: Iterable[Item], task: Task, collection: str) -> Items:
-    """Return the objects in a collection that a workload's controller syncs for a key: the owner, or what it owns."""
+@lru_cache(1 << 16)
+def concerned(items: Items, task: Task, collection: str) -> Items:
+    """Return the objects in a collection on which a workload's controller acts for a key."""
+    return tuple(filter(reductions.matters_in_a_cache, _owned(items, task, collection)))
+
+
+def _owned(items: Items, task: Task, collection: str) -> Items:
+    """Return the owner that a key names, or what it owns."""
     if collection == task.kind:
         return tuple([each for each in items if each.collection == collection and each.name == task.name])
     return tuple([each for each in items if each.collection == collection and each.owner.partition(":")[2] == task.name])
@@ -283,12 +304,6 @@ def _breaches(exchange: Exchange) -> Iterator[str]:
         yield BOUND_AGAIN
     elif OUTDATED in request.text or request.value.get("about", before.uid) != before.uid:
         yield OVERWRITTEN
-
-
-@cache
-def _is_garbage(item: Item) -> bool:
-    """Whether it is a pod of a ReplicaSet that a kubelet has rejected. No component acts on these, and they would pile up."""
-    return item.collection == "pods" and "reason" in item.value["status"] and item.owner.startswith("ReplicaSet:")
 
 
 def _has_succeeded(item: Item | None) -> bool:

@@ -35,6 +35,7 @@ class Cluster:
 
     def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
         self._steps, self._faults, self._left = steps, faults, left
+        self.settings, self.fault = steps.settings, faults.fault
         self._last: tuple[State | None, list[Move]] = None, []
 
     @cached_property
@@ -53,13 +54,17 @@ class Cluster:
             self._last = state, moves
         return moves
 
+    def move(self, state: State, event: Event) -> Move:
+        """Return the move of an event."""
+        return self.moves(state)[event.argument]  # type: ignore[call-overload,no-any-return]
+
     def events(self, _component: int, state: State) -> list[Event]:
         """Return an event for each move."""
         return [Event(move.name, number, move.costs) for number, move in enumerate(self.moves(state))]
 
     def step(self, _component: int, state: State, event: Event) -> Step:
         """Take a move."""
-        move = self.moves(state)[event.argument]  # type: ignore[call-overload]
+        move = self.move(state, event)
         return Step(move.after, beyond=move.beyond)
 
     def receive(self, _component: int, _state: State, _message: Message) -> None:

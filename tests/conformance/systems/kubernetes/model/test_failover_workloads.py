@@ -19,7 +19,8 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.model.failover import model
+from kubeproof.conformance.systems.kubernetes.model.failover import model, reductions, server, syncs
+from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 
 
 def explored(**settings: Any) -> WholeExploration:
@@ -66,6 +67,43 @@ def test_symmetry_changes_no_shortest_path() -> None:
     found, plain = (explored(fault="pause", replicas=2, symmetry=each) for each in (True, False))
     assert found.witnessed == plain.witnessed
     assert found.statistics.distinct < plain.statistics.distinct
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"workload": "job", "fault": "etcd-leader", "nodes": 1},
+        {"workload": "replicaset", "fault": "pause", "nodes": 1, "deletions": 1},
+        pytest.param({"workload": "job", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "restore", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "statefulset", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "fault": "pause"}, marks=pytest.mark.slow),
+    ],
+)
+def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    without_counted = reductions.without_counted
+
+    def outcome() -> tuple[object, set[object], int]:
+        server._item_of.cache_clear()
+        syncs.concerned.cache_clear()
+        found = explored(**settings, lag=9)
+        states = {step.state for _, _, _, step in found.taken_steps() if isinstance(step.state, State)}
+        shapes = {tuple(sorted(item.shape for item in without_counted([*each.items]))) for each in states}
+        return found.witnessed, {*shapes}, len(states)
+
+    with monkeypatch.context() as patched:
+        patched.setattr(reductions, "without_counted", lambda items: items)
+        patched.setattr(reductions, "matters_in_a_cache", lambda _: True)
+        patched.setattr(reductions, "essential", lambda body: body)
+        patched.setattr(reductions, "is_futile", lambda *_: False)
+        *plain, many = outcome()
+    *reduced, few = outcome()
+    assert reduced == plain
+    assert few < many
+
+
+def test_an_old_backup_does_not_keep_a_workload_from_converging() -> None:
+    assert explored(workload="deployment", fault="restore", lag=1).applies == {"no_lost_pod": True}
 
 
 def test_the_compiled_search_visits_the_same_states() -> None:
