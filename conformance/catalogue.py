@@ -136,7 +136,17 @@ SUBJECTS = (
             "volume_binding": "conformance.systems.kubernetes.refinement.scripted.volume_binding:VOLUME_BINDING",
         },
     ),
-    Subject("failover", model="conformance.systems.kubernetes.model.failover:model"),
+    Subject(
+        "failover",
+        model="conformance.systems.kubernetes.model.failover:model",
+        maps={
+            "job": "conformance.systems.kubernetes.refinement.failover.job:JOB",
+            "kubelets": "conformance.systems.kubernetes.refinement.failover.pods:KUBELETS",
+            "replica_set": "conformance.systems.kubernetes.refinement.failover.replica_set:REPLICA_SET",
+            "scheduling": "conformance.systems.kubernetes.refinement.failover.pods:SCHEDULING",
+            "surge": "conformance.systems.kubernetes.refinement.failover.surge:SURGE",
+        },
+    ),
     Subject("cluster", simulation="conformance.systems.kubernetes.simulation"),
     # Third-party Raft nodes. Scenario files call them `cluster`, too.
     Subject("cluster", model="conformance.nodes.models.cluster:model"),

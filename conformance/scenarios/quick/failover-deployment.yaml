@@ -2,5 +2,6 @@
 system: failover
 options: {workload: deployment, fault: crash}
 expected: holds
+refines: [kubelets, scheduling, surge]
 distinct:
-  - {size: {}, states: 398}
+  - {size: {}, states: 356}

@@ -2,5 +2,6 @@
 system: failover
 options: {workload: job, fault: etcd-leader}
 expected: holds
+refines: [kubelets]
 distinct:
-  - {size: {}, states: 137}
+  - {size: {}, states: 118}

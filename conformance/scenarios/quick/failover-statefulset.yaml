@@ -2,5 +2,6 @@
 system: failover
 options: {workload: statefulset, fault: node}
 expected: holds
+refines: [kubelets, scheduling]
 distinct:
-  - {size: {}, states: 1624}
+  - {size: {}, states: 1566}

@@ -1,0 +1,1 @@
+"""How the specifications view the steps of `kubeproof explore failover`."""

@@ -1,0 +1,81 @@
+"""The steps of failover are steps of the specifications, and those of a wrong component are not."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.explore.explorer import Broken
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.refine import map_for, refine
+from kubeproof.conformance.systems.kubernetes.model.failover import components, model
+from kubeproof.impl.controllers.rollout import Rollout
+
+
+def reasons(*specifications: str, **settings: Any) -> set[str]:
+    """The guards and relations by which the specifications reject steps."""
+    exploration = WholeExploration(made := model(**{"workload": "replicaset", "fault": "none"} | settings), Limits())
+    with suppress(Broken):
+        exploration.run()
+    found = [refine(map_for(name, made), made, exploration.taken_steps()) for name in specifications]
+    return {each.why.reason for refined in found for each in refined.refused}
+
+
+@pytest.mark.parametrize(
+    ("specification", "bug", "settings", "reason"),
+    [
+        ("kubelets", "evicted_pods_forgotten", {"fault": "node", "delays": 0}, "runs"),
+        ("kubelets", "bound_pods_bound_again", {"fault": "pause"}, "bind.not_bound"),
+        ("replica_set", "own_writes_not_awaited", {"nodes": 1}, "sees"),
+        ("job", "own_writes_not_awaited", {"workload": "job", "nodes": 1}, "create.below_parallelism"),
+    ],
+)
+def test_a_bug_is_rejected(specification: str, bug: str, settings: dict[str, Any], reason: str) -> None:
+    assert not reasons(specification, **settings)
+    assert reason in reasons(specification, **settings, bugs=[bug])
+
+
+def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert not reasons("scheduling", replicas=2, delays=0)
+    monkeypatch.setattr(components, "placed", lambda _: None)
+    assert reasons("scheduling", replicas=2, delays=0) == {"assume.fits"}
+
+
+def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert not reasons("surge", workload="deployment", replicas=2, delays=0)
+    monkeypatch.setattr(Rollout, "max_surge", 2)
+    assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.within_limit"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("specifications", "settings"),
+    [
+        (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
+        (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
+        (("replica_set", "scheduling"), {"fault": "node"}),
+        (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2}),
+        (("kubelets",), {"workload": "job", "fault": "machine", "deletions": 1}),
+        (("kubelets",), {"workload": "statefulset", "fault": "pause", "deletions": 1}),
+    ],
+)
+def test_larger_clusters_refine(specifications: tuple[str, ...], settings: dict[str, Any]) -> None:
+    assert not reasons(*specifications, **settings)
+
+
+@pytest.mark.parametrize(
+    ("specification", "settings", "problem"),
+    [
+        ("replica_set", {"fault": "pause"}, "fault=pause: it assumes a single leader"),
+        ("kubelets", {"fault": "restore"}, "the restore of a backup"),
+        ("surge", {}, "other workloads than deployment"),
+        ("cloud", {}, "other systems"),
+    ],
+)
+def test_what_a_specification_does_not_cover_is_named(specification: str, settings: dict[str, Any], problem: str) -> None:
+    with pytest.raises(InvalidInput, match=problem):
+        map_for(specification, model(workload="replicaset", **settings))
