@@ -5,7 +5,7 @@ const STEP_MIN = 14, STEP_MAX = 44, LANE = 46, TOP = 22, NAMES_MIN = 86, LETTER 
 function diagram(place) {
   const run = JSON.parse(place.querySelector("script").textContent);
   const { actors, events, arrows, phases } = run;
-  const texts = events.map((event) => JSON.stringify([actors[event.actor], event.action, event.args, event.message, event.states]).toLowerCase());
+  const texts = events.map((event) => JSON.stringify([actors[event.actor], event.action, event.sentence, event.args, event.message, event.states]).toLowerCase());
   const shownBy = actors.map((name) => events.flatMap((event, number) => (Object.hasOwn(event.states, name) ? [number] : [])));
   let now = run.violation ?? 0, wanted = "";
 
@@ -81,7 +81,7 @@ function diagram(place) {
 
   function describe() {
     const event = events[now], what = element("div", { class: "what" });
-    what.append(element("b", {}, `${actors[event.actor]}: ${event.action}`), ` line ${event.line}${event.time === null ? "" : `, ${event.time} ms`} `);
+    what.append(element("b", {}, event.sentence ?? `${actors[event.actor]}: ${event.action}`), ` line ${event.line}${event.time === null ? "" : `, ${event.time} ms`} `);
     for (const part of [event.args, event.message]) if (part) what.append(element("span", {}, `${JSON.stringify(part)} `));
     const states = actors.flatMap((name, actor) => {
       const shown = shownBy[actor].filter((number) => number <= now);

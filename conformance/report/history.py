@@ -63,6 +63,14 @@ class History:
             return {}
         return event.state if self.describes_components else {event.actor: event.state}
 
+    def sentence(self, event: Event) -> str | None:
+        """Return an event in words, if the Run has them or is that of a simulated cluster."""
+        if self.header.system == "kubernetes" and self.header.options.get("simulation") == "cluster":
+            from kubeproof.conformance.systems.kubernetes.simulation.narration import sentence_of
+
+            return sentence_of(event)
+        return str((event.args or {}).get("sentence") or "") or None
+
     @property
     def describes_components(self) -> bool:
         """Whether events show the states of several components in words, as those of explored systems do."""

@@ -120,6 +120,7 @@ def data_of(history: History, violation: int | None) -> Mapping[str, object]:
             {
                 "actor": place[event.actor],
                 "action": event.action,
+                "sentence": history.sentence(event),
                 "line": line,
                 "time": event.time_ms,
                 "args": event.args,

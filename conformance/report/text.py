@@ -19,8 +19,8 @@ def lines_of(history: History) -> Iterator[str]:
     width = max(map(len, history.actors), default=0)
     for line, event in zip(history.lines, history.events, strict=True):
         time = "" if event.time_ms is None else f"{event.time_ms} ms"
-        if sentence := (event.args or {}).get("sentence"):
-            yield f"{line:>6}  {event.action:<10}  {sentence}"
+        if sentence := history.sentence(event):
+            yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<10}  {sentence}"
             continue
         shown = [_compact(part) for part in (event.args, event.message) if part]
         for actor, state in history.state_after(event).items():

@@ -25,8 +25,8 @@ NEEDS = {
 
 
 class Broken(Exception):
-    """A property is violated."""
+    """A property is violated. `actor` has done it, if it is known and no change of an object shows it."""
 
-    def __init__(self, property_: str, reason: str) -> None:
+    def __init__(self, property_: str, reason: str, actor: str = "") -> None:
         super().__init__(reason)
-        self.property = property_
+        self.property, self.actor = property_, actor

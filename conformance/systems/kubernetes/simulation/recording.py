@@ -27,6 +27,7 @@ class Recording:
     def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
         """Without `is_judged` the Run is only written to the file: that of a server may be long."""
         self.truth, self.requests = Truth(), 0
+        self.last = Event(action="start", actor="environment")
         self.judge_change: Callable[[Change], object] = lambda _: None
         self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
         self._world, self._begin_s = world, float(options.get("begin_s", BEGIN_S))
@@ -41,6 +42,10 @@ class Recording:
         if self._file:
             self._file.write(line)
 
+    def lines(self) -> list[bytes]:
+        """Return the lines of the Run so far."""
+        return bytes(self._lines).splitlines()
+
     def judged(self, limits: Limits) -> Judged:
         """Judge the whole Run, as `kubeproof check` does."""
         return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits)
@@ -48,10 +53,10 @@ class Recording:
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""
         self.requests += 1
-        self.judge_answer(call, response)
         now = self._begin_s + self._world.now_ms / 1000
         if not call.request.query.get("watch"):
             self._write("audit", server, audit_event(self.requests, call, response, now - (ended - begun), now))
+        self.judge_answer(call, response)
 
     def changed(self, _server: str, events: Sequence[StoreEvent]) -> None:
         """Keep the state of the store up to date."""
@@ -71,4 +76,5 @@ class Recording:
         self.note("fault", "environment", {"name": name, "where": where, "seconds": seconds})
 
     def _write(self, action: str, actor: str, args: dict[str, Any] | None) -> None:
-        self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))
+        self.last = Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args)
+        self._writer.write(self.last)

@@ -44,4 +44,4 @@ class Renewals:
         """Check that a leader that has to stop has tried to release its Lease. Raises Broken."""
         self._checked.add("stopped_leaders_release")
         if not is_tried:
-            raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire")
+            raise Broken("stopped_leaders_release", f"{leader} was told to stop, and leaves its Lease to expire", leader)

@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
+from math import inf
 from typing import Any
 
 from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.format import Evidence
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.simulation import repetition
+from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Broken
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
+from kubeproof.conformance.systems.kubernetes.simulation.truth import Change
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.bugs import switched_on
 from kubeproof.impl.control_plane.cluster import SHORT, Cluster, Flags, Options
 from kubeproof.impl.control_plane.faults import COLLECTIONS, Faults
 from kubeproof.impl.control_plane.machine import Machine
+from kubeproof.impl.control_plane.messages import Call
 from kubeproof.impl.control_plane.operations import OLD, upgrade
 from kubeproof.impl.control_plane.people import People
 from kubeproof.impl.control_plane.program import Component
@@ -41,6 +46,8 @@ RECORDED = "kube-controller-manager"
 """The component whose watches are recorded: it sees all objects."""
 FAULT_EVERY_S = 5.0
 """The mean time between two faults."""
+RESPONSE_MS, RECENT_LINES = 3000, 500
+"""A watch may deliver a write before its request is logged: that is awaited for so long, or found among so many lines."""
 
 
 def simulate(
@@ -94,8 +101,12 @@ class _Simulation:
             each.released = partial(self._safety.renewals.take_release, each.name)
             if each.lease == RECORDED:
                 self._recording.watch(each)
-        self._recording.judge_change = self._safety.take
-        self._recording.judge_answer = self._safety.take_answer
+        self._recording.judge_change, self._recording.judge_answer = self._judge_change, self._judge_answer
+        self._blame: blame.Blame = lambda _: True
+        self._awaited: tuple[Broken, int] | None = None
+        """A violation whose request is not logged yet, and until when it is awaited."""
+        self._asked: dict[str, int] = {}
+        """When each of the people got their last response before they had a complaint."""
         late = tuple(dict.fromkeys(name for each in workloads.values() for name in each.late)) or COLLECTIONS
         self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened, late)
         self._people: dict[str, People] = {"users": Users(self._world.stream("users"), plan.nodes)}
@@ -110,7 +121,8 @@ class _Simulation:
             failure = self._phases()
             judged = self._recording.judged(self._limits)
         except Broken as broken:
-            return Outcome(Verdict.VIOLATED, broken.property, str(broken), self._details() | judged_as((), [broken.property]))
+            details = self._details() | judged_as((), [broken.property])
+            return self._violated(broken.property, str(broken), details, blame.by(broken.actor) if broken.actor else self._blame)
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
         violations = [(each.property, each.reason) for each in judged.violations] + ([(CONVERGENCE, failure)] if failure else [])
@@ -119,9 +131,44 @@ class _Simulation:
         held += sorted(self._safety.checked.union(*[each.checked for each in self._people.values()]))
         lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(judged.not_judged) | unknown
         details = self._details() | judged_as([*held, CONVERGENCE], dict(violations), lacking)
-        if violations:
-            return Outcome(Verdict.VIOLATED, *violations[0], details)
+        if judged.violations:
+            return self._violated(*violations[0], details, judged.violations[0].evidence)
+        if failure:
+            return self._violated(CONVERGENCE, failure, details, blame.named_in(failure))
         return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
+
+    def _violated(self, property_: str, reason: str, details: dict[str, Any], shown: blame.Blame | Sequence[Evidence]) -> Outcome:
+        """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
+        lines = self._recording.lines()
+        line = blame.last_line(lines, shown) if callable(shown) else shown[0].line
+        line = line or blame.last_line(lines, blame.named_in(reason)) or len(lines)  # an API server has crashed before it logged
+        at = blame.details_of(lines, line)
+        evidence = [(each.line, each.what) for each in (() if callable(shown) else shown[1:])]
+        evidence.append((None, f"line {line}, at {at['time_ms'] / 1000:.3f} s: {at.pop('sentence')}"))
+
+        def of_run(run: str | None) -> dict[str, object]:
+            return {"evidence": [{"file": run, "line": number, "what": what} for number, what in evidence]}
+
+        return Outcome(Verdict.VIOLATED, property_, reason, details | {"line": line, "at": at}, of_run)
+
+    def _judge_change(self, change: Change) -> None:
+        try:
+            if self._awaited is None:
+                self._safety.take(change)
+        except Broken as broken:
+            self._blame = blame.making(change)
+            if blame.last_line(self._recording.lines(), self._blame, RECENT_LINES):
+                raise
+            self._awaited = broken, self._world.now_ms + RESPONSE_MS
+
+    def _judge_answer(self, call: Call, response: Response) -> None:
+        if self._awaited is not None:
+            if self._blame(self._recording.last):
+                raise self._awaited[0]
+            return
+        self._safety.take_answer(call, response)
+        if call.sender in self._people and not self._people[call.sender].complaint:
+            self._asked[call.sender] = self._world.now_ms
 
     def _happened(self, name: str, where: str, seconds: int) -> None:
         """Note a fault. Servers may not have seen the last changes before a restore."""
@@ -142,8 +189,9 @@ class _Simulation:
         self._pass(START_S)
         self._faults.start()
         self._pass(FAULTS_S)
-        for people in self._people.values():
+        for name, people in self._people.items():
             if people.complaint:
+                self._blame = blame.by(name, self._asked.get(name, inf))
                 raise Broken(*people.complaint)
             people.is_calm = True
         self._faults.heal()
@@ -168,6 +216,9 @@ class _Simulation:
         for _ in range(seconds):
             self._world.run(self._world.now_ms + 1000)
             self._limits.check()
+            if self._awaited is not None:
+                self._world.run(self._awaited[1])
+                raise self._awaited[0]
 
     def _details(self) -> dict[str, Any]:
         return {

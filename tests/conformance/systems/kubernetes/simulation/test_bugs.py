@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+from typing import Any
+
 import pytest
 
+from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.simulation import simulate
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import FOUND, Found
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
@@ -17,8 +22,26 @@ QUICK = "renewals_not_observed", "stopped_instances_missing", "failed_creations_
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
 def test_a_bug_is_found(row: Found) -> None:
     """With the bug a property is violated, and without it everything holds."""
-    assert run(row).property == row.property
+    found = run(row)
+    assert found.property == row.property
+    at: Any = found.details["at"]
+    assert at["actor"]
+    assert 0 < at["time_ms"] <= 1000 * found.details["simulated_s"] + 1000  # type: ignore[operator]
+    assert at["line"] == found.details["line"] > 1
     assert run(row, has_bug=False).verdict is Verdict.HOLDS
+
+
+def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> None:
+    """A watch delivers this deletion before its request is logged."""
+    out = str(tmp_path / "run.ndjson")
+    result = simulate("cluster", nodes=8, faults=["node_failure"], bug=["evicted_pods_forgotten"], out=out)
+    at: Any = result.details["at"]
+    history = read_history(out)
+    event = history.events[history.lines.index(at["line"])]
+    assert at["actor"].startswith("kube-controller-manager")
+    assert history.sentence(event) == f"{at['actor']} deletes pod {result.message.split()[0]}"
+    assert at["time_ms"] == event.time_ms
+    assert all(map(history.sentence, history.events))
 
 
 def test_every_bug_is_found() -> None:

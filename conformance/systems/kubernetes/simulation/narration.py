@@ -1,0 +1,63 @@
+"""The events in the Run of a simulated cluster as sentences."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.systems.kubernetes import sentences
+from kubeproof.impl.apiserver.messages import Request, Response
+
+METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
+_CHANGES = {"ADDED": "the creation", "MODIFIED": "a change", "DELETED": "the deletion"}
+
+
+def actor_of(event: Event) -> str:
+    """Return who acts in an event. For a request that is its sender, not the API server that has logged it."""
+    return str(event.args["user"]["username"]) if event.action == "audit" and event.args else event.actor
+
+
+def sentence_of(event: Event) -> str | None:
+    """Return who does what to which object, or None for an event that the simulator does not write in this form."""
+    args = event.args or {}
+    try:
+        match event.action:
+            case "audit":
+                return _of_request(actor_of(event), args)
+            case "watch":
+                return f"{event.actor} {_of_watch(args)}"
+            case "fault":
+                return f"the fault {args['name']} hits {args['where'] or 'the cluster'} for {args['seconds']} s"
+            case "heal":
+                return "all faults end"
+    except (LookupError, TypeError, AttributeError, ValueError):  # the file has been edited
+        pass
+    return None
+
+
+def _of_request(sender: str, audit: Mapping[str, Any]) -> str:
+    code, target = audit["responseStatus"]["code"], audit.get("objectRef")
+    if target and audit["verb"] in METHODS:
+        body = json.dumps(audit.get("requestObject")).encode()
+        request = Request.to(METHODS[audit["verb"]], audit["requestURI"], body=body)
+        return sentences.sentence(
+            sender, filter(None, [sentences.of_request(request, Response(code, audit.get("responseObject")))])
+        )
+    what = sentences.named(target["resource"], target.get("name", ""), "").strip() if target else audit["requestURI"]
+    where = f" in {target['namespace']}" if target and "namespace" in target else ""
+    return f"{sender} {'lists' if audit['verb'] == 'list' else 'reads'} {what}{where}" + (
+        f", and gets {code}" if code >= 400 else ""
+    )
+
+
+def _of_watch(line: Mapping[str, Any]) -> str:
+    server, resource, _ = line["stream"].split("/", 2)
+    if line["kind"] == "LIST":
+        return f"lists {resource} at {server}: {len(line['items'])} at version {line['resourceVersion']}"
+    if line["kind"] == "WATCH":
+        return f"starts to watch {resource} at {server} from version {line['resourceVersion']}"
+    if line["type"] in _CHANGES:
+        return f"observes {_CHANGES[line['type']]} of {sentences.name_of(line['object'])}"
+    return f"observes {'a bookmark' if line['type'] == 'BOOKMARK' else 'an error'} in its watch of {resource}"
