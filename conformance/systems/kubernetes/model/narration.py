@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated
@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.model.unhurried import After
 from kubeproof.conformance.systems.kubernetes.sentences import Write
 from kubeproof.impl.apiserver.messages import Response
 
-_ACTORS = {"manager": "controller-manager", API: "the API server", "user": "a user", "leases": "the Lease"}
+_ACTORS = {"manager": "controller-manager", API: "the API server", "user": "a user"}
 _EVENTS = {
     START: "starts, and lists its objects",
     "lead": "becomes leader, and lists its objects",
@@ -25,22 +25,33 @@ _EVENTS = {
     "time passes": "advances",
     "schedule": "chooses a node for its next pod",
     "sync": "syncs, and writes nothing",
-    "pause": "expires, as its holder is paused",
+    "renew": "tries to renew its Lease, and changes no object",
+    "report": "reports its status, which has not changed",
+    "reboot": "reboots, and its containers exit",
+    "upgrade": "is upgraded to the next release",
+    "reconcile": "reconciles, and writes nothing",
+    "go on": "resumes, and writes nothing",
+    "send": "sends a request that changes nothing",
+    "request": "sends a request that changes nothing",
 }
 """What an event without a request means."""
 
 
-def narrate(system: Programs, path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
-    """Word each step of a path. The actor is the name of the component."""
-    return [Narrated(system.names[action.component], _sentence(system, before, action)) for before, action in path]
+def narrate(
+    system: Programs,
+    path: Sequence[tuple[tuple[Local, ...], Action]],
+    busy: Callable[[Busy], str] = lambda _: "sends a request that is delayed",
+) -> list[Narrated]:
+    """Word each step of a path. The actor is the name of the component. `busy` words a stop between two requests."""
+    return [Narrated(system.names[action.component], _sentence(system, before, action, busy)) for before, action in path]
 
 
-def _sentence(system: Programs, before: tuple[Local, ...], action: Action) -> str:
+def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Busy], str]) -> str:
     name, (component, event, _) = system.names[action.component], action.taken[0]
     assert isinstance(event, Event)
-    kind, _, number = name.partition(" ")
-    actor = f"{_ACTORS.get(kind, kind)}-{number}" if number.isdigit() else _ACTORS.get(name, name)
-    actor = "a user" if isinstance(event.argument, Sent) else actor
+    if event.name == "pause" and event.argument:
+        return f"{_actor(str(event.argument))} is paused, and its Lease expires"
+    actor = "a user" if isinstance(event.argument, Sent) else _actor(name)
     seen = _observed(before[component], event)
     writes = [*_writes(system, before, action)]
     if event.name == "restore":
@@ -50,12 +61,17 @@ def _sentence(system: Programs, before: tuple[Local, ...], action: Action) -> st
     if writes:
         clauses.append(sentences.sentence("", writes).strip())
     if isinstance(last, Busy):
-        clauses.append("sends a request that is delayed")
+        clauses.append(busy(last))
     elif event.name == "request without an answer":
         clauses.append("gets no response")
     elif not writes and event.name != SEE:
         clauses.append(_happening(event))
     return f"{actor} {'; then '.join(clauses) or 'observes a change'}"
+
+
+def _actor(name: str) -> str:
+    kind, _, number = name.partition(" ")
+    return f"{_ACTORS.get(kind, kind)}-{number}" if number.isdigit() else _ACTORS.get(name, name)
 
 
 def _happening(event: Event) -> str:

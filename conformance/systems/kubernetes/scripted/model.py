@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.explore.system import Event, Message, Model, Property
+from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, QUIESCENT, RACE, Execution, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
@@ -73,6 +73,12 @@ class Executions:
             return next((step.sentence for step in self.setup.steps[: state.steps][-1:]), "the store is empty")
         return self.steps(state.faults)[state.steps - 1].sentence if state.steps else "the setup is done"
 
+    def narrate(self, path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
+        """Word each step of a path. The actor of a write is its sender."""
+        positions: list[Any] = [action.taken[0].step.state for _, action in path]
+        steps = [self.steps(each.faults)[each.steps - 1] for each in positions]
+        return [Narrated("cluster" if isinstance(each.what, str) else each.what.actor, each.sentence) for each in steps]
+
 
 def model(
     script: str = "replica-set",
@@ -96,6 +102,7 @@ def model(
         always=tuple([_never_violated(id_, sentence) for id_, sentence in (rules | idle).items()]),
         sometimes=tuple(map(_tested, rules)),
         describe=executions.describe,
+        narrate=executions.narrate,
         bounds={FAULTS: faults},
     )
 

@@ -8,8 +8,10 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.api import Api
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
+from kubeproof.conformance.systems.kubernetes.model.narration import narrate
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT
 from kubeproof.conformance.systems.kubernetes.model.operator.replica import IDLE, RECONCILE, Operator, Reconcile, Request
 from kubeproof.conformance.systems.kubernetes.model.operator.requests import USER, Change, Changes, given, require_effects, shown
@@ -64,8 +66,17 @@ def operator_model(
         always=invariants,
         recoverable=goals,
         describe=partial(_describe, operator),
+        narrate=partial(narrate, system, busy=partial(_stopped, operator)),
         validate=partial(require_effects, server, system.names),
     )
+
+
+def _stopped(operator: Operator, busy: Busy) -> str:
+    """Word a stop between two requests."""
+    sent = operator.request_in(busy) if busy.event == RECONCILE else None
+    write = sent and sentences.of_request(sent.request())
+    what = f"{write.verb} {write.object}" if write else f"read {sent.url}" if sent else "make a change"
+    return f"is about to {what}" if is_leading(busy) else f"is paused before it can {what}"
 
 
 def _describe(operator: Operator, value: Any) -> str:
