@@ -32,7 +32,7 @@ from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symb
 from kubeproof.models.logic.structures import Structure
 from tests.conformance.refinement.weight import require_weight
 
-RELEASES_FIRST = ("election-timing-safe-release", "election-timing-release-no-lease-is-long-enough")
+RELEASES_FIRST = ("election-timing-safe-release", "election-timing-release-no-lease-is-long-enough", "election-release-first")
 """Here a leader that has lost its lease releases it before it ends the guarded context, as client-go does."""
 
 TIMING = (

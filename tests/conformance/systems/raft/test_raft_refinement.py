@@ -50,7 +50,7 @@ SIZES = {
 
 
 def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("raft-")]
+    return [path.stem for path in shipped(group) if path.stem.startswith("raft-") and load(path.stem).system == "raft"]
 
 
 def model_of(name: str) -> Model:
