@@ -113,12 +113,12 @@ class Steps:
                 yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
         for delay in state.delays:
             yield from self._of_delay(state, delay)
-        for name, costs, effect in self._wishes(state.items):
+        for name, costs, apply in self._wishes(state.items):
             paid = state if costs is None or costs == UPDATES else spent(state, costs)
             if paid is None:
                 yield dropped(name, costs)
             else:
-                yield from self.with_misses(state, Move(name, paid, A_USER, effect(), costs=costs))
+                yield from self.with_misses(state, Move(name, paid, A_USER, apply(), costs=costs))
         if not state.left.delays:
             yield dropped(BEGIN, DELAYS)
 

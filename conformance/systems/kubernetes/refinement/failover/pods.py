@@ -85,9 +85,9 @@ def _bindings(before: State, _move: Move, after: State) -> Explained:
     )
     elements = dict.fromkeys((scheduling.Node, scheduling.Unit, scheduling.Share), nodes)
     elements |= {scheduling.Pod: [*pods], scheduling.Division: [DIVISION], scheduling.Scheduler: [LEADER]}
-    shares = {(DIVISION, uid): pod.node or nodes[0] for uid, pod in pods.items()}
-    values = {scheduling.node: {(node,): node for node in nodes}, scheduling.share: shares}
-    return Explained(elements, first, calls(), last, values)
+    shares: dict[tuple[str, ...], str] = {(DIVISION, uid): pod.node or nodes[0] for uid, pod in pods.items()}
+    own: dict[tuple[str, ...], str] = {(node,): node for node in nodes}
+    return Explained(elements, first, calls(), last, {scheduling.node: own, scheduling.share: shares})
 
 
 def _nodes(state: State) -> list[str]:
