@@ -235,8 +235,9 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     own_limits = getattr(scenario.maker(), "sizes_max", {})
     for key, value in scenario.size.items() if type(scenario) is Scenario else ():
         most = own_limits.get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
-        if not min(1, sizes[key]) <= value <= most:
-            raise InvalidInput(f"size.{key}", None, f"expected {min(1, sizes[key])} to {most}, got {value}")
+        least = 0 if key in getattr(scenario.maker(), "may_be_zero", ()) else min(1, sizes[key])
+        if not least <= value <= most:
+            raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {value}")
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", scenario.leaves_out)):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")

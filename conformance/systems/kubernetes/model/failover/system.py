@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS, Properties
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import FAULTS, UPDATES, Move, Settings, Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, UPDATES, Move, Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
@@ -136,6 +136,7 @@ def model(
 
 
 vars(model)["choices"] = {"fault": of_faults.NAMES, "workload": ("", *WORKLOADS), "etcd": of_faults.TOPOLOGIES}
+vars(model)["may_be_zero"] = (DELAYS,)
 
 
 def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:

@@ -120,6 +120,12 @@ def test_only_a_file_without_a_workload_has_the_model_with_informers(tmp_path: P
     assert load("failover", ["masters=2", "fault=partition", "lag=1", "scalings=1", "symmetry=false"]).model().is_whole
 
 
+def test_without_delays_a_surplus_pod_is_beyond_the_bounds() -> None:
+    result = explore("failover", ["fault=partition", "delays=0"], Limits()).as_json()
+    assert not any(each["steps"] for each in result["observable"])  # type: ignore[attr-defined]
+    assert result["bounds"]["delays"]["dropped"]  # type: ignore[index]
+
+
 def test_hazards_are_reported_with_runs_that_replay() -> None:
     result = explore("failover", ["fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
