@@ -23,7 +23,7 @@ setup(
         "kubeproof.conformance.nodes.hashicorp_raft": ["*.go", "go.mod", "go.sum"],
         "kubeproof.conformance.nodes.tikv_raft": ["src/*.rs", "*.toml", "Cargo.lock"],
         "kubeproof.conformance.record.kubernetes": ["everyday.ndjson"],
-        "kubeproof.conformance.recorders": ["*/*.go", "*/Cargo.toml", "*/src/*.rs", "python/*.py"],
+        "kubeproof.conformance.recorders": ["**/*.go", "*/go.*", "*/Cargo.*", "**/*.rs", "rustfmt.toml", "python/*.py"],
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.scenarios": ["*/*.yaml"],
         "kubeproof.conformance.systems.raft.interaction": ["testdata/*.txt"],
