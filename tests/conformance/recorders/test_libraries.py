@@ -61,3 +61,9 @@ def test_a_misuse_is_violated(library: str, misuse: str, programs: Programs, tmp
 def test_the_findings_are_reproduced_without_the_recorder(library: str, programs: Programs) -> None:
     done = subprocess.run([programs(library)[0], "-test.v"], capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stdout.count("--- PASS")) == (0, 3), done.stdout
+
+
+@pytest.mark.parametrize("library", [case("tikv-raft")])
+def test_a_sole_voter_of_tikv_leads_before_its_term_is_durable(library: str, programs: Programs, tmp_path: Path) -> None:
+    [run] = fault_runs(programs(library), tmp_path / "traces", range(1661, 1662))
+    assert run.checked.property == "election_safety"
