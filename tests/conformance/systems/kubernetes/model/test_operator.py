@@ -186,7 +186,7 @@ def test_custom_kinds(kind, definer):
 
     arguments = {} if definer == "operator" else {definer: [DEFINE]}
     found = explored(reconcile, always=[lambda objects: not objects.all(kind)], **arguments)
-    assert (found.verdict.value, "shops.example.com/first" in str(found.details["evidence"])) == ("violated", True)
+    assert (found.verdict.value, "creates Shop first" in str(found.details["evidence"])) == ("violated", True)
 
 
 def test_rules_get_copies_and_names_of_their_own():
