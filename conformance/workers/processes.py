@@ -88,7 +88,7 @@ def _serve(work: Callable[[Any], Any], connection: Connection, inherited: Iterab
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C reaches the parent too, which ends its workers
     for each in inherited:
         each.close()
-    with suppress(EOFError, BrokenPipeError):
+    with suppress(EOFError, ConnectionError):  # a parent that is killed with unread results resets the connection
         while True:
             task = connection.recv()
             try:
