@@ -212,7 +212,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
             if len({each[point] for each in writes}) > 1
         ]:
             step, verb, resource = sporadic[0]
-            yield f"writes that only some fault-free runs have got no faults, such as a {verb} of {resource} in step {step}"
+            yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
             break
     if samples and not any(record.elects_leader for record in samples):
         yield "`pause` does not apply: the operator elects no leader"
