@@ -105,7 +105,7 @@ class Campaign:
         [probed] = self._usable_outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
         self.probe = probed.record
         self._show("running the plan without faults")
-        tasks = [self._task(Case((), order)) for order in self._orders_to_learn()]
+        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in ORDERS]
         outcomes = sorted(self._usable_outcomes(tasks), key=lambda each: ORDERS.index(each.record.test.order))
         self.samples = [each.record for each in outcomes]
         # A timer that has barely fired in time here may be too late in a test.
@@ -117,13 +117,6 @@ class Campaign:
             if entry.status is not Status.FAILED:
                 self._decide(entry, outcome, is_replay=False)
         return {order: [each for each in self.samples if each.test.order == order] for order in ORDERS}
-
-    def _orders_to_learn(self) -> Sequence[Order]:
-        """The order of each fault-free run. For a replay, two in its order name the writes, and one in the other adds masks."""
-        replay = self.options.replay
-        if not replay or replay.startswith(NO_FAULT):
-            return ORDERS * FAULT_FREE_RUNS
-        return *ORDERS, next((each for each in ORDERS if replay.endswith(f" ({each})")), ORDERS[0])
 
     def _usable_outcomes(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
         """The outcomes of runs without a fault. Those that a busy machine has ended are repeated. Raises InvalidInput."""

@@ -68,9 +68,9 @@ class Tester:
 
     def prepare(self) -> None:
         """Load the harness and apply the setup, so that workers that are forked later need not. Raises InvalidInput."""
-        from kubeproof.conformance.operators.harness.runner import prepare
+        from kubeproof.conformance.operators.harness import preparation, runner  # noqa: F401
 
-        self._prepared = prepare(self.operator)
+        self._prepared = preparation.prepare(self.operator)
 
     def __getstate__(self) -> dict[str, object]:
         """Another machine makes a private key of its own."""

@@ -135,9 +135,8 @@ class Play:
         self._lock_step.disturb()
         if response.code < 300:
             return ""
-        problem = rejection(response)
-        self._log.note("error", f"{title(step)}: {response.code} {problem}")
-        return problem
+        self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
+        return rejection(response)
 
     async def _take_or_end(self) -> None:
         """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""

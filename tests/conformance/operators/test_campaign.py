@@ -91,7 +91,7 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., C
         Path("plan.yaml").write_text(PLAN + more_of_plan)
         harness = Scripted(script)
         monkeypatch.setattr(runner, "Harness", lambda *_: harness)
-        monkeypatch.setattr(runner, "prepare", lambda _: None)
+        monkeypatch.setattr("kubeproof.conformance.operators.harness.preparation.prepare", lambda _: None)
         return harness.runs
 
     return install
@@ -150,13 +150,11 @@ def test_a_finalizer_is_what_an_update_removes() -> None:
 
 
 def test_the_replay_command_runs_that_test(scripted: Any) -> None:
-    runs = scripted(lambda name, *_: Run("a") if name == f"{KILL} (reverse)" else None)
+    scripted(lambda name, *_: Run("a") if name == f"{KILL} (reverse)" else None)
     [group] = result(patience_s=2).groups
     words = shlex.split(group.replay)
     assert words[-5:] == ["--patience", "2", "--", "manager", "it's $mine"]
-    runs.clear()
     code, text = command(*words[1:])
-    assert (runs["no fault"], runs["no fault (reverse)"]) == (1, 2 + 1)  # the last is the control of the failure
     assert (code, f"{group.id}: " in text, "(1 test with faults, 2 without, 21 not selected)" in text) == (1, True, True)
     with pytest.raises(InvalidInput, match=r"no such fault applies.*did you mean kill-after"):
         result(replay=KILL.replace("/a", "/c"))
