@@ -33,6 +33,7 @@ from kubeproof.impl.controllers import deployment
         ("scheduling", "deleted-pod", {"assume", "bind", "forget"}),
     ],
 )
+@pytest.mark.slow
 def test_explored_steps_refine_the_specification(specification, cluster, actions):
     model, mapping = model_of("control-plane")(cluster=cluster), map_of(specification)
     exploration = Exploration(model, Limits())

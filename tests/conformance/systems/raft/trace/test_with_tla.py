@@ -50,7 +50,7 @@ def explanation(seed: int, result: Result) -> str:
     return f"seed {seed}: {result.property} on line {result.details['line']}: {result.message}"
 
 
-@pytest.mark.parametrize("batch", range(BATCHES))
+@pytest.mark.parametrize("batch", [0, 1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, BATCHES))])
 def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 97, BATCHES):
         run = planned_run(varied_plan(seed, EVENTS))
