@@ -38,8 +38,9 @@ def checks() -> Mapping[str, Callable[[], str]]:
 
 
 def warm_up() -> None:
-    """Load the compiled search, so that no mutant has to."""
-    explore("register", (), Limits())
+    """Load the compiled search, so that no mutant has to: its time would run out. The second needs more of it."""
+    for name in ("register", "raft-read-alone"):
+        explore(name, (), Limits())
 
 
 def _violation(judge: Callable[[Limits], Result]) -> str:

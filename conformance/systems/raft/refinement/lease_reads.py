@@ -53,7 +53,8 @@ def _abstract(clocks: Clocks, alike: Alike[Known], taken: Transition) -> Abstrac
     assert isinstance(before, Position)
     assert isinstance(after, Position)
     turns = clocks.turns(after)[-1]
-    restarts = [("restart", {"n": after.fault.restarts})] if after.fault.restarts and after.fault.tick == before.ticks else []
+    restarted = after.fault.restarts if after.fault.tick == before.ticks else None
+    restarts: list[Proposal] = [("restart", {"n": restarted})] if restarted else []
     proposals = [*restarts, ("time_passes", {"p": TICK}), *_proposals(turns)]
     calls = tuple([Call(name, tuple(arguments.items())) for name, arguments in proposals])
     heartbeats = [arguments["m"] for name, arguments in proposals if name == "send_heartbeat"]
