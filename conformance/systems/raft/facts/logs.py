@@ -8,8 +8,11 @@ from kubeproof.conformance.systems.raft.facts import damage, quorums
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix, new_tuple
+from kubeproof.conformance.systems.raft.trace.node import shown
 from kubeproof.conformance.systems.raft.trace.properties import (
+    CONFIG_CHANGE,
     LEADER_APPEND_ONLY,
     LOG_MATCHING,
     ONE_CHANGE_AT_A_TIME,
@@ -53,10 +56,33 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     if (shared := common_prefix(old, log)) < node.commit:
         reason = f"it gives up entry {shared + 1}, which is committed"
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_commit(),))
+    if shared < node.durable.log.last:
+        _require_conflict(cluster, node, old.at(shared + 1))
     node.durable.replace(log)
     node.log = log
     update_members(cluster, node)
     return log
+
+
+def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> None:
+    """A stored entry is deleted only if it conflicts with the log of the leader (Raft paper, figure 2, AppendEntries, rule 3).
+
+    That log has the entries of the leader's own term, and all that were committed up to it. A log that lacks the last committed
+    entry may be discarded, as openraft does before it installs a snapshot: a quorum without this node has all that counts.
+    """
+    if cluster.is_bootstrap(deleted) or not node.log.has_prefix(cluster.committed):
+        return
+    # A write that was queued may still follow the leader of the term before.
+    committed = cluster.committed_before(node.term + (not cluster.defers_writes))
+    if committed is not None and deleted.last <= committed.index:
+        reason = f"it deletes entry {deleted.last}, which is committed"
+        violation = Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_append(), cluster.last_committed()))
+    elif deleted.last_term() == node.term:
+        reason = f"it deletes entry {deleted.last} of its own term {node.term}, which cannot conflict with the leader's log"
+        violation = Violation(LOG_MATCHING, node.id, reason, evidence=(node.last_append(),))
+    else:
+        return
+    raise Premature(f"the commit of an entry that node {node.id} lacks", lambda _: violation)
 
 
 def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
@@ -146,6 +172,8 @@ def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
 def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     """A snapshot covers committed entries. It replaces a log that does not have its last entry."""
     covered = committed_log(cluster, node, fact.index, fact.term)
+    if fact.voters:
+        _require_membership(cluster, node, covered, membership(fact.voters, fact.outgoing))
     is_kept = node.log.has_prefix(covered)
     if not is_kept:
         node.durable.replace(covered)
@@ -165,6 +193,18 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     elif fact.write is not None:
         node.unstored_logs.append((node.unstored_write(fact.write), node.log))
     forget_compacted(cluster, fact.index)
+
+
+def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, own: Membership) -> None:
+    """A snapshot has the membership as of its last entry (Raft paper, section 7)."""
+    change = covered.last_change()
+    expected = (cluster.declared.get(covered.at(change)) or cluster.memberships.get(covered.at(change))) if change else None
+    if expected is None:
+        return
+    cluster.checked.add(CONFIG_CHANGE.id)
+    if own != expected:
+        voters = f"the voters {shown(*own)}, but entry {change} has made them {shown(*expected)}"
+        raise Violation(CONFIG_CHANGE, node.id, f"it has a snapshot of entry {covered.last} with {voters}")
 
 
 def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:

@@ -157,7 +157,7 @@ def _blame(
         (lambda each: each in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
             lambda each: each in cluster.nodes and not cluster.nodes[each].held and not cluster.nodes[each].durable.term,
-            "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing",
+            "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; if not, this is a bug",
         ),
     )
     for is_cause, advice in causes:

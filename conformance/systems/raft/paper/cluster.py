@@ -126,7 +126,7 @@ _NEEDS = {
     properties.LEADER_COMPLETENESS: "no elected leader and committed entry",
     properties.STATE_MACHINE_SAFETY: "no committed entry",
     properties.MESSAGE_ORIGIN: "no received message",
-    properties.CONFIG_CHANGE: "no membership change that two nodes have applied",
+    properties.CONFIG_CHANGE: "no membership change that two nodes have applied, or that a snapshot has",
     properties.ONE_CHANGE_AT_A_TIME: "no membership change that a leader has appended",
     properties.DURABLE_STATE: "no restart of a node",
     properties.READS_ARE_LINEARIZABLE: "no served read",

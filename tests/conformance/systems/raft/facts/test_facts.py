@@ -68,6 +68,15 @@ BUGS = {
         "commit_quorum",
         [*ELECTED[:5], say(2, "stored"), *ELECTED[5:], say(3, "stored"), *append(1, A, 1, 2), say(1, "commit", index=1)],
     ),
+    "a delayed append truncates": ("log_matching", [*ELECTED, *append(1, A, 1, 2), say(2, "append", index=1, entries=[])]),
+    "a follower deletes what others know to be committed": (
+        "state_machine_safety",
+        [*SECOND, say(2, "term", term=2), say(2, "append", index=2, entries=[])],
+    ),
+    "a snapshot with a former membership": (
+        "config_change",
+        [*APPLIED, *append(2, config(1, 2), 1, 2), say(1, "commit", index=2), say(2, "snapshot", index=2, term=1, voters=VOTERS)],
+    ),
     "figure 8": (
         "commit_quorum",
         [*ELECTED, *append(1, A, 1), *elect(1, 3, 2), *append(1, A, 2), say(1, "commit", index=1)],
@@ -291,3 +300,10 @@ def test_the_stored_schema_describes_the_facts() -> None:
     validator = jsonschema.Draft202012Validator(facts_schema())
     assert all(validator.is_valid(json.loads(text([each]))) for each in (ORDERED, *SECOND, *ACKNOWLEDGEMENT))
     assert not any(map(validator.is_valid, (say(1, "apend"), say(1, "term"), {"fact": "crash"})))
+
+
+def test_a_log_may_be_discarded_before_a_snapshot_is_installed() -> None:
+    """Node 3 has entry 1, which is committed, and lacks entry 2."""
+    installed = [say(3, "append", index=1, entries=[]), say(3, "snapshot", index=2, term=1, voters=VOTERS)]
+    facts = [*SECOND, *append(1, A, 3), *installed]
+    assert outcome([ORDERED, *facts]) == outcome(*by_node(facts)) == outcome(*by_node(facts)[::-1]) == ("holds", "")
