@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
@@ -88,9 +89,18 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
             if (passed < RECOGNISED_LINES or b"auditID" in block) and (found := _reader_in(block)):
                 blocks = chain((b"\n" * passed + block,), blocks)
                 return Source(path, found[1](blocks), found[0])
+            _require_no_audit_event(path, passed + 1, block)
             components.read(path, passed + 1, block)
             passed += line_ends(block)
     return None
+
+
+def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
+    """To skip events that no reader has taken might hide a violation. The API server's own lines have an id, but no stage."""
+    stage = block.find(b"ResponseComplete")
+    if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block):
+        problem = "expected audit events as JSON, got another form, such as CSV or YAML: export them as JSON"
+        raise InvalidInput(path, line + line_ends(block[:stage]), problem)
 
 
 def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:

@@ -7,6 +7,7 @@ import json
 from pathlib import Path
 
 import pytest
+import yaml
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run import ndjson
@@ -183,3 +184,28 @@ def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict):
     for path in (GIVEN / "kubernetes" / run).glob("audit-a*"):
         (tmp_path / path.stem).write_text(lines(without_bodies(map(json.loads, gzip.decompress(path.read_bytes()).splitlines()))))
     assert check_file(str(tmp_path), None, Limits()).details["properties"][ID] == verdict
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda events: (
+            "@timestamp,@message\n" + "".join('0,"{}"\n'.format(json.dumps(each).replace('"', '""')) for each in events)
+        ),
+        lambda events: yaml.safe_dump(events),
+        lambda _: 'first\n2026-01-01T00:00:00Z AUDIT: id="7f41" stage="ResponseComplete" method="update"\n',
+    ],
+    ids=["CSV", "YAML", "legacy"],
+)
+def test_events_in_an_unknown_form_are_not_skipped(tmp_path, wrap):
+    (tmp_path / "sound.log").write_text(lines(SOUND))
+    (tmp_path / "other").write_text(wrap(UNFENCED))
+    result = check_file(str(tmp_path), None, Limits())
+    assert result.verdict is Verdict.INVALID
+    assert "other:" in result.message
+
+
+def test_the_api_servers_own_log_is_skipped(tmp_path):
+    (tmp_path / "sound.log").write_text(lines(SOUND))
+    (tmp_path / "apiserver.log").write_text('E0101 00:00:00.000000 1 wrap.go:53] "Timeout or abort" auditID="7f41"\n')
+    assert check_file(str(tmp_path), None, Limits()).verdict is Verdict.HOLDS
