@@ -12,6 +12,7 @@ from threading import Thread
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urlsplit
 
+import msgspec
 import urllib3
 from urllib3 import BaseHTTPResponse, HTTPHeaderDict, PoolManager, ProxyManager
 from urllib3.contrib.socks import SOCKSProxyManager
@@ -142,6 +143,8 @@ def _reason(problem: BaseException) -> str:
     """The text of the first cause: urllib3's own errors name its objects."""
     while cause := problem.__cause__ or next((each for each in problem.args if isinstance(each, Exception)), None):
         problem = cause
+    if isinstance(problem, json.JSONDecodeError | msgspec.DecodeError):
+        return f"expected JSON from an API server, got something else, such as the page of a proxy or a login ({problem})"
     return getattr(problem, "strerror", None) or str(problem) or type(problem).__name__
 
 
