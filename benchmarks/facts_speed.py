@@ -13,7 +13,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from check_speed import ROUNDS, peak_memory_mb
+from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from msgspec import json
 
 from kubeproof.conformance.check import check_file, check_merged

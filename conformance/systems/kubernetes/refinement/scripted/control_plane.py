@@ -166,7 +166,9 @@ class ControlPlane(Abstraction):
     def _applied(self, version: Version) -> Iterator[Proposal]:
         sender = self._senders[version]
         self._awaits[sender].add(version)
-        yield from (("write", {"v": version}), ("respond", {"w": sender, "v": version}), *self._observed(version))
+        yield "write", {"v": version}
+        yield "respond", {"w": sender, "v": version}
+        yield from self._observed(version)
 
     def _observed(self, version: Version) -> Iterator[Proposal]:
         self._written.add(version)
