@@ -186,7 +186,7 @@ def test_bugs_are_listed_and_shown_as_a_table() -> None:
     head, row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
     assert head.split() == ["bug", "reference", "property", "steps", "states", "seconds"]
     assert row.startswith("HOLDS     raft-vote-granted-twice  ")
-    assert not rest
+    assert rest[0].split()[:3] == ["with", "the", "bug:"]
 
 
 def test_who_stops_reading_is_no_violation() -> None:

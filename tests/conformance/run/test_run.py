@@ -142,7 +142,7 @@ def test_another_header_is_refused(header: bytes, what: str) -> None:
         (b'{"action":7,"actor":"1"}', "action: expected `str`"),
         (b'{"action":"start","actor":1}', "actor: expected `str`, got `int`"),
         (b'{"action":"start","actor":"1","odd":1}', "unknown field `odd`"),
-        (b'{"action":"start","actor":"1","args":{}}', "unknown field `args`"),
+        (b'{"action":"become_follower","actor":"1","args":{}}', "unknown field `args`"),
         (b'{"action":"start","actor":"1","time_ms":-1}', "time_ms: expected `int` >= 0"),
         (b'{"action":"start","actor":"1","state":[]}', "state: expected `object | null`, got `array`"),
         (b'{"action":"start","actor":"1","state":{"odd":1}}', "state: object contains unknown field `odd`"),
