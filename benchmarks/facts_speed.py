@@ -13,9 +13,9 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from msgspec import json
 
+from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
