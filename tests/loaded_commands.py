@@ -13,4 +13,5 @@ for package in (models, impl, conformance):
     for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
         if not module.name.endswith(".__main__"):  # these are programs: some install a release
             import_module(module.name)
-explore("two-phase-commit", (), Limits())
+for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
+    explore(scenario, (), Limits())

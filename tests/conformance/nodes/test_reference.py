@@ -24,7 +24,9 @@ def as_nodes(name: str, *settings: str) -> Scenario:
     return load(name, settings, REFERENCE)
 
 
-@pytest.mark.parametrize("name", ["raft-elections", "raft-replication", "raft-pre-vote"])
+@pytest.mark.parametrize(
+    "name", ["raft-replication", *(pytest.param(each, marks=pytest.mark.slow) for each in ("raft-elections", "raft-pre-vote"))]
+)
 def test_as_nodes_there_are_as_many_states_as_by_the_model(name: str) -> None:
     result = explore_scenario(name, as_nodes(name), Limits())
     assert (result.verdict, result.details["distinct"]) == (Verdict.HOLDS, checked(name, load(name)).pinned())

@@ -25,7 +25,12 @@ def added(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
 
 
 @pytest.mark.usefixtures("added")
-@settings(max_examples=200, deadline=None, derandomize=True, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=200,
+    deadline=None,
+    derandomize=True,
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+)
 @given(st.sets(KEYS), st.lists(KEYS), st.data())
 def test_same_as_a_sorted_list(first: set[bytes], more: list[bytes], data: st.DataObject) -> None:
     keys, plain = SortedKeys(first), set(first)

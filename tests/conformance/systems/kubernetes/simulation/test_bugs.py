@@ -16,7 +16,7 @@ from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from tests.conformance.systems.kubernetes.simulation.seeds import run
 
-QUICK = "renewals_not_observed", "stopped_instances_missing", "failed_creations_stay_counted"
+QUICK = "renewals_not_observed", "failed_creations_stay_counted"
 
 
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])

@@ -17,7 +17,12 @@ SCENARIOS = sorted((Path(environment.__file__).parent / "testdata").glob("*.txt"
 TEXTS = [path.read_text() for path in SCENARIOS]
 SOME_LINES = sorted({line for text in TEXTS for line in text.split("\n") if line.split(" ")[0] in COMMANDS})
 
-SETTINGS = settings(derandomize=True, max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+SETTINGS = settings(
+    derandomize=True,
+    max_examples=60,
+    deadline=None,
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+)
 
 WORDS = st.one_of(
     st.sampled_from(["-1", "0", "1", "2", "3", "7", "100", str(2**63), str(2**64 - 1), "9" * 30, "", "(", ")", "()", "(1, 1)"]),
