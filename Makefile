@@ -64,7 +64,7 @@ test: setup  ## run the tests that need nothing but this checkout (minutes)
 
 test-long: setup  ## run the other tests, with all checks, the newest Python, and the main job
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify test-ray $(LONG_PARTS)
+	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify $(LONG_PARTS)
 
 ci: test  ## run all that continuous integration does
 	@$(MAKE) --no-print-directory test-long

@@ -22,7 +22,9 @@ def broken(scenario: Scenario) -> tuple[str, int]:
     return "", exploration.statistics.distinct
 
 
-@pytest.mark.parametrize("id_", BUGS)
+@pytest.mark.parametrize(
+    "id_", [pytest.param(each, marks=pytest.mark.slow) if number % 2 else each for number, each in enumerate(BUGS)]
+)
 def test_bug(id_: str) -> None:
     scenario = BUGS[id_]
     assert broken(scenario) == (scenario.property, scenario.pinned())

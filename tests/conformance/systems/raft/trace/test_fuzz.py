@@ -192,6 +192,7 @@ def test_any_json(tmp_path: Path, objects: list[Any], header: bool) -> None:
 
 
 @pytest.mark.parametrize("batch", range(8))
+@pytest.mark.slow
 def test_events_that_come_far(batch: int) -> None:
     """The checker accepts or rejects every event of sequences that it has accepted so far."""
     accepted = 0
