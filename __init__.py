@@ -139,8 +139,28 @@ MOVED = {
     "impl.apiserver.registry.subresources": "impl.apiserver.actions.subresources",
     "conformance.run.records": "conformance.systems.etcd.histories.records",
     "models.logic.parallel": "conformance.workers.processes",
+    "conformance.nodes.ways": "conformance.nodes.random_walks",
+    "conformance.nodes.words": "conformance.nodes.encoding",
+    "conformance.adapters.etcd.beside": "conformance.record.etcd.differential",
+    "conformance.record.etcd.beside": "conformance.record.etcd.differential",
+    "conformance.systems.control_plane.flat": "conformance.systems.kubernetes.model.normalization",
+    "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
 }
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
+
+RENAMED = {
+    "conformance.nodes.random_walks": {
+        "Ways": "RandomWalks",
+        "Wandering": "WalkingCluster",
+        "UNDER_WAY": "IN_FLIGHT_MAX",
+        "begun": "started",
+        "beyond": "unbounded",
+    },
+    "conformance.record.etcd.differential": {"Beside": "Differential"},
+    "conformance.systems.kubernetes.model.lazy_delivery": {"Unhurried": "LazyDelivery"},
+    "conformance.systems.kubernetes.model.programs": {"Busy": "Suspended", "Informed": "Notification"},
+}
+"""Old names and new ones inside of modules that have moved. A module gets the old ones when it is imported by its old name."""
 
 
 def __getattr__(name: str) -> Any:
@@ -186,6 +206,8 @@ class _MovedLoader(InspectLoader):
         assert module.__spec__ is not None
         old, new = module.__spec__.name, self._found.name
         module.__spec__ = self._found  # the import system has replaced it
+        for before, today in RENAMED.get(new.removeprefix(f"{__name__}."), {}).items():
+            setattr(module, before, getattr(module, today))
         if not hasattr(module, "__path__"):
             module.__path__ = []  # a package that is a file today: its modules have moved elsewhere
         # The import system binds a module that it loads to its package. To do so again, under the old name, would hide what the

@@ -22,6 +22,14 @@ def test_old_names_are_the_modules_of_today(old: str, new: str) -> None:
     assert import_module(f"kubeproof.{old}") is import_module(f"kubeproof.{new}")
 
 
+@pytest.mark.parametrize("new", kubeproof.RENAMED)
+def test_renamed_names_are_in_modules_of_old_names(new: str) -> None:
+    old, moved = max(((old, today) for old, today in ELSEWHERE.items() if new.startswith(today)), key=lambda pair: len(pair[1]))
+    module = import_module(f"kubeproof.{old}{new.removeprefix(moved)}")
+    for before, today in kubeproof.RENAMED[new].items():
+        assert getattr(module, before) is getattr(module, today)
+
+
 def test_a_folder_that_has_moved_into_itself():
     old = "kubeproof.conformance.systems.kubernetes"
     assert import_module(f"{old}.formats") is import_module(f"{old}.logs.formats")

@@ -15,9 +15,9 @@ from typing import NamedTuple
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.child import Child, State
+from kubeproof.conformance.nodes.encoding import event_of
 from kubeproof.conformance.nodes.node import Panic
 from kubeproof.conformance.nodes.outcome import Cause, Died, Difference, Outcome, Reached, delivered, difference, of_reference
-from kubeproof.conformance.nodes.words import event_of
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import Members

@@ -87,7 +87,7 @@ def digests(name: str) -> tuple[str, ...]:
 
 
 def answers_as_reference(name: str) -> bool:
-    """Whether the implementation has the reference's options, and returns its state in the same format (nodes/words.py)."""
+    """Whether the implementation has the reference's options, and returns its state in the same format (nodes/encoding.py)."""
     return name in (REFERENCE, ETCD.name)
 
 

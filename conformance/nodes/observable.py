@@ -13,9 +13,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes import protocol
+from kubeproof.conformance.nodes.encoding import decoded
 from kubeproof.conformance.nodes.node import Answer, Event, Node, Observed, Panic, Sent, State
 from kubeproof.conformance.nodes.outcome import Cause, Died, Difference, Outcome, Reached, difference
-from kubeproof.conformance.nodes.words import decoded
 from kubeproof.impl.raft.types import MessageType
 
 

@@ -7,9 +7,9 @@ from typing import Any, NamedTuple
 from msgspec import json
 
 from kubeproof.conformance.explore import system
+from kubeproof.conformance.nodes.encoding import event_of, sends_of, told
 from kubeproof.conformance.nodes.node import Sent
 from kubeproof.conformance.nodes.translation import delivery_of, step_of
-from kubeproof.conformance.nodes.words import event_of, sends_of, told
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.state import Panicked, Running

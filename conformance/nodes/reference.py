@@ -14,9 +14,9 @@ from msgspec import json
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes import protocol
+from kubeproof.conformance.nodes.encoding import decoded, event_of, sends_of, told
 from kubeproof.conformance.nodes.node import Answer, Event, Observed, Panic, Sent, State
 from kubeproof.conformance.nodes.translation import observed
-from kubeproof.conformance.nodes.words import decoded, event_of, sends_of, told
 from kubeproof.conformance.systems.raft.model.member import CUT_OFF, RECONNECT, STOP, Members
 from kubeproof.conformance.systems.raft.model.prepare import prepared
 from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_BUGS, Setup

@@ -17,7 +17,7 @@ from kubeproof.conformance.nodes.models import raft_nodes
 from kubeproof.conformance.nodes.observable import Pairs
 from kubeproof.conformance.nodes.options import every_option, refuse
 from kubeproof.conformance.nodes.outcome import Difference
-from kubeproof.conformance.nodes.ways import Ways, begun, beyond
+from kubeproof.conformance.nodes.random_walks import RandomWalks, started, unbounded
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -46,7 +46,7 @@ def compare(
     setup, own = _loaded(name, settings)
     model = replace(model_of(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
-    agreement = Agreement(begun(setup), program(node, setup, every_option(setup), own))
+    agreement = Agreement(started(setup), program(node, setup, every_option(setup), own))
     verdict, message = Verdict.HOLDS, ""
     try:
         with agreement.child:
@@ -110,17 +110,17 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
     begun_s = time.perf_counter()
     bounded, own = _loaded(name, settings)
-    setup = beyond(bounded)
-    ways = Ways(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, own))
+    setup = unbounded(bounded)
+    walks = RandomWalks(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, own))
     verdict, message, found = Verdict.UNKNOWN, f"equal on {steps:,} random steps, which proves nothing", None
     try:
-        found = ways.run(steps, seed, limits)
+        found = walks.run(steps, seed, limits)
     except LimitReached as limit:
-        message = f"{limit} after {ways.taken:,} random steps"
+        message = f"{limit} after {walks.taken:,} random steps"
     if found is not None:
         verdict = Verdict.VIOLATED
-        message = f"a difference after {len(found.history)} steps of one member; found by {ways.taken:,} random ones"
-    return _result(name, node, verdict, message, begun_s, {"walked": ways.taken, "seed": seed}, [] if found is None else [found])
+        message = f"a difference after {len(found.history)} steps of one member; found by {walks.taken:,} random ones"
+    return _result(name, node, verdict, message, begun_s, {"walked": walks.taken, "seed": seed}, [] if found is None else [found])
 
 
 def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:

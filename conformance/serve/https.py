@@ -24,7 +24,7 @@ IDLE_S = 120
 CLOSING_S = 5
 POLL_S = 0.1
 
-Beside = Callable[[], Coroutine[Any, Any, None]]
+Background = Callable[[], Coroutine[Any, Any, None]]
 """Runs as long as the server."""
 
 
@@ -42,7 +42,7 @@ def serve_https(
     identity: Certificate,
     folder: Path,
     ready: Callable[[], None],
-    beside: Beside,
+    background: Background,
     until: Event | None = None,
 ) -> None:
     """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set. Files go to the folder."""
@@ -53,7 +53,7 @@ def serve_https(
         ssl_certfile=certificate_file,
         ssl_keyfile=str(key_file),
     )
-    server = _Server(config, ready, application.stop, beside, until)
+    server = _Server(config, ready, application.stop, background, until)
     server.run([*listeners])
     if server.error:
         raise server.error
@@ -95,26 +95,26 @@ def url_of(listener: socket.socket) -> str:
 
 
 class _Server(uvicorn.Server):
-    """A signal is the normal end of the server, not an interruption. `beside` runs as long as it."""
+    """A signal is the normal end of the server, not an interruption. `background` runs as long as it."""
 
     def __init__(
         self,
         config: uvicorn.Config,
         ready: Callable[[], None],
         stop: Callable[[], None],
-        beside: Callable[[], Coroutine[None, None, None]],
+        background: Callable[[], Coroutine[None, None, None]],
         until: Event | None,
     ) -> None:
         super().__init__(config)
-        self._ready, self._stop, self._beside, self._until = ready, stop, beside, until
+        self._ready, self._stop, self._background, self._until = ready, stop, background, until
         self.error: BaseException | None = None
-        """An error in what runs beside the server, which ends it."""
+        """An error in what runs alongside the server, which ends it."""
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         if self._until is None and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # uvicorn handles the other two
             signal.signal(signal.SIGHUP, self.handle_exit)
         await super().startup(sockets)
-        self._task = asyncio.create_task(self._beside())
+        self._task = asyncio.create_task(self._background())
         self._task.add_done_callback(self._ended)
         self._ready()
 

@@ -101,11 +101,11 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
                 pass
         handler.require_intact()
 
-        async def beside() -> None:
+        async def background() -> None:
             await asyncio.gather(components.run(), _compact(handler, alone), handler.until_failure())
 
         application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
-        serve_https(application, [listener], identity, folder, lambda: ready(url, kubeconfig), beside, until)
+        serve_https(application, [listener], identity, folder, lambda: ready(url, kubeconfig), background, until)
 
 
 def _nothing() -> None:

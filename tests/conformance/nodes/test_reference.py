@@ -9,8 +9,8 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.catalogue import REFERENCE, node_of
+from kubeproof.conformance.nodes.encoding import decoded, encoded, plain
 from kubeproof.conformance.nodes.node import Event, Panic
-from kubeproof.conformance.nodes.words import decoded, encoded, plain
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.record.etcd.beside import Beside, Differs
+from kubeproof.conformance.record.etcd.differential import Differential, Differs
 from kubeproof.conformance.record.etcd.server import running
 from kubeproof.conformance.record.etcd.server import version_of as binary_version
 from kubeproof.conformance.record.etcd.traffic import OddTraffic
@@ -50,27 +50,27 @@ def compare(operations: int) -> Compared:
 
 
 def compare_one(seed: int, operations: int) -> Compared:
-    with new_pair() as (beside, version):
+    with new_pair() as (pair, version):
         traffic = OddTraffic(seed, 0, version)
         watches = OddWatches(traffic)
         events = 0
         for number in range(operations):
             try:
-                traffic.learn(beside.take(*(watches.next() or traffic.next())))
+                traffic.learn(pair.take(*(watches.next() or traffic.next())))
             except Differs as differs:
                 raise Differs(f"etcd {version}, seed {seed}: {differs}") from differs
-            for response in beside.arrived:
+            for response in pair.arrived:
                 watches.learn(response)
                 events += len(response.events)
-            beside.arrived.clear()
-            if beside.died:
+            pair.arrived.clear()
+            if pair.died:
                 return Compared(number + 1, events)
-        beside.finish()
+        pair.finish()
     return Compared(operations, events)
 
 
 @contextmanager
-def new_pair() -> Iterator[tuple[Beside, Version]]:
+def new_pair() -> Iterator[tuple[Differential, Version]]:
     """A new etcd and a new reference of its version."""
     assert BINARY is not None
     version = version_of(binary_version(BINARY))
@@ -82,7 +82,7 @@ def new_pair() -> Iterator[tuple[Beside, Version]]:
         cluster.members[0].client() as client,
         client.watch() as stream,
     ):
-        yield Beside(cluster.members[0], client, stream, Replay(version, MAX_REQUEST_BYTES)), version
+        yield Differential(cluster.members[0], client, stream, Replay(version, MAX_REQUEST_BYTES)), version
 
 
 @needs_etcd
@@ -95,13 +95,13 @@ def test_every_answer_and_event_is_that_of_a_real_etcd() -> None:
 @needs_etcd
 def test_a_long_history_comes_in_pieces() -> None:
     """At most 1,000 revisions are one response, and fragments are about as long as a request may be and 512 KiB more."""
-    with new_pair() as (beside, _):
+    with new_pair() as (pair, _):
         for number in range(1100):
-            beside.take("Put", {"key": f"{number % 7}", "value": "x" * 1000})
+            pair.take("Put", {"key": f"{number % 7}", "value": "x" * 1000})
         for id_, fragment in ((1, False), (2, True)):
-            beside.take(CREATE, EVERYTHING | {"watch_id": id_, "fragment": fragment})
-        beside.finish()
-    whole, pieces = ([each for each in beside.arrived if each.watch_id == id_ and each.events] for id_ in (1, 2))
+            pair.take(CREATE, EVERYTHING | {"watch_id": id_, "fragment": fragment})
+        pair.finish()
+    whole, pieces = ([each for each in pair.arrived if each.watch_id == id_ and each.events] for id_ in (1, 2))
     assert [len(response.events) for response in whole] == [1000, 100]
     assert len(pieces) > len(whole)
     assert [event for response in pieces for event in response.events] == [

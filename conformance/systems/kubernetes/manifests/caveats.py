@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, request_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory, is_built_in
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, request_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note

@@ -1,8 +1,8 @@
 """The API servers of a cluster with their store, as one component: a request is served in one step.
 
 The state is what was written since the beginning, one entry for each version of the store. An API server that lags has seen only
-the first of them. The servers and the store are made anew for each step. If the state is `flat`, it has only the newest objects,
-which all have the same version: then no state grows, and clients call a version old as soon as there is a newer one.
+the first of them. The servers and the store are made anew for each step. If the state is normalized, it has only the latest
+objects, which all have the same version: then no state grows, and clients call a version old as soon as a newer one exists.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from kubeproof.impl.store.requests import Response as StoreResponse
 START = 1_767_225_600.0
 """The time at the beginning: 2026-01-01T00:00:00Z."""
 FIRST_VERSION = 2
-"""The version of the objects that there are at the beginning; of all, if the state is flat."""
+"""The version of the objects that there are at the beginning; of all, if the state is normalized."""
 WATCHED = "watch=1"
 MAINTENANCE = "MAINTENANCE"
 """The method of what operators do with an API server: `restart`, `repair` of addresses, or `register` with its own."""
@@ -161,7 +161,7 @@ class Api(Program):
     watches: Mapping[str, Sequence[str]] = field(default_factory=dict)
     bugs: Bugs = NO_BUGS
     lagging: int = 0
-    is_flat: bool = False
+    is_normalized: bool = False
     operations: Callable[[View], Iterable[tuple[Event, Sent]]] = lambda _: ()
     history: int = 100
     has_repeated: bool = False
@@ -189,7 +189,7 @@ class Api(Program):
             return self.serve(state, event.argument)
         if event.name == "restore":
             ends = [(name, Seen(path, "ERROR", "{}", 0)) for name, paths in self.watches.items() for path in paths]
-            return Done(state._replace(log=state.log[:-1]), news=tuple(ends) if self.cancels_watches else ())
+            return Done(state._replace(log=state.log[:-1]), notifications=tuple(ends) if self.cancels_watches else ())
         argument: Any = event.argument
         number, write = argument
         return Done(state._replace(seen=tuple([(*each, write) if at == number else each for at, each in enumerate(state.seen)])))
@@ -206,9 +206,9 @@ class Api(Program):
         if not running.made:
             return Done(state, answer)
         log = (*state.log, *running.made)
-        return Done(state._replace(log=self._merged(log) if self.is_flat else log), answer, self._news(running))
+        return Done(state._replace(log=self._merged(log) if self.is_normalized else log), answer, self._notifications(running))
 
-    def observe(self, _state: Stored, _news: object, *, can_wait: bool = True) -> None:  # noqa: ARG002
+    def observe(self, _state: Stored, _change: object, *, can_wait: bool = True) -> None:  # noqa: ARG002
         raise TypeError("nobody informs the API server")
 
     @cached_property
@@ -222,12 +222,12 @@ class Api(Program):
         return (tuple(sorted([(key, data) for key, data in last.items() if self.first.get(key) != data])),)
 
     def _shown(self, value: Any) -> Any:
-        """An object as clients see it. If the state is flat, all have the same version."""
+        """An object as clients see it. If the state is normalized, all have the same version."""
         metadata = value.get("metadata") if isinstance(value, dict) else None
         if not metadata:
             return value
         kept = {name: each for name, each in metadata.items() if name != "managedFields"}
-        if self.is_flat and "resourceVersion" in kept:
+        if self.is_normalized and "resourceVersion" in kept:
             kept["resourceVersion"] = str(FIRST_VERSION)
         items = {"items": [self._shown(each) for each in value["items"]]} if "items" in value else {}
         return value | {"metadata": kept} | items
@@ -245,10 +245,10 @@ class Api(Program):
         first = watch.take("")
         version = int(watch.bookmark("").object["metadata"]["resourceVersion"])
         running.catch_up()
-        version = FIRST_VERSION if self.is_flat else version
+        version = FIRST_VERSION if self.is_normalized else version
         return Opened(tuple(self._seen(path, first)), version, tuple(self._seen(path, watch.take(""))))
 
-    def _news(self, running: _Running) -> tuple[tuple[str, Seen], ...]:
+    def _notifications(self, running: _Running) -> tuple[tuple[str, Seen], ...]:
         seen = {path: tuple(self._seen(path, watch.take(""))) for path, watch in running.watches.items()}
         return tuple([(name, each) for name, paths in self.watches.items() for path in paths for each in seen[path]])
 
@@ -261,7 +261,7 @@ class _Running:
         self.made: list[Changes] = []
         first = dict(api.first)
         log = list(state.log)
-        if api.is_flat and log:
+        if api.is_normalized and log:
             first |= dict(log.pop())  # type: ignore[arg-type]
         number = next(each for each in range(1, 1000) if not any(uid(each) in (data or "") for data in _all(first, log)))
         self.context = Context(timestamp(self._now), Numbers(number), bugs=api.bugs)

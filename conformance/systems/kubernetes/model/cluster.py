@@ -41,7 +41,7 @@ class Cluster(NamedTuple):
     lagging: int = 0
     history: int = 100
     cancels_watches: bool = True
-    is_flat: bool = False
+    is_normalized: bool = False
 
 
 class Bugs:

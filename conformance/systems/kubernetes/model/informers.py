@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import WATCHED, Opened, Seen, Sent
-from kubeproof.conformance.systems.kubernetes.model.flat import gone, outdated
+from kubeproof.conformance.systems.kubernetes.model.normalization import gone, outdated
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call
 from kubeproof.impl.apiserver.watch import Event as WatchEvent
 
@@ -30,16 +30,16 @@ def opened(path: str, state: str, server: int, now: float) -> Generator[Call, An
     return answer
 
 
-def announced(state: Program, paths: Sequence[str], news: Seen, lag: int | None, *, is_flat: bool) -> Program | None:
+def announced(state: Program, paths: Sequence[str], change: Seen, lag: int | None, *, is_normalized: bool) -> Program | None:
     """The state of a program with a new event to see. None if it has `lag` events of this watch to see already."""
-    at = paths.index(news.path)
+    at = paths.index(change.path)
     if len(state.pending[at]) == lag:
         return None
-    is_gone = news.type == "DELETED"
-    if is_flat and not is_gone:
-        state = outdated(state, news)
-    state = state._replace(pending=put(state.pending, at, (*state.pending[at], news)))
-    return gone(state, news) if is_flat and is_gone else state
+    is_gone = change.type == "DELETED"
+    if is_normalized and not is_gone:
+        state = outdated(state, change)
+    state = state._replace(pending=put(state.pending, at, (*state.pending[at], change)))
+    return gone(state, change) if is_normalized and is_gone else state
 
 
 def put(pending: Pending, at: int, events: tuple[Seen, ...]) -> Pending:

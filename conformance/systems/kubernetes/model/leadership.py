@@ -80,9 +80,9 @@ class Leases(Program):
             answer = answer._replace(resource_version=OWN)
         return Done((*state[: request.lock], lock, *state[request.lock + 1 :]), Heard(answer, lock.is_silent))
 
-    def observe(self, state: tuple[Lock, ...], news: str, *, can_wait: bool = True) -> tuple[Lock, ...]:  # noqa: ARG002
+    def observe(self, state: tuple[Lock, ...], change: str, *, can_wait: bool = True) -> tuple[Lock, ...]:  # noqa: ARG002
         """A master has ended."""
-        return _silenced(state, news, ENDED)
+        return _silenced(state, change, ENDED)
 
 
 def _silenced(state: tuple[Lock, ...], holder: str, shown: str) -> tuple[Lock, ...]:
@@ -138,14 +138,14 @@ class Leading(Program):
         if event.name == "renew":
             return None if (yield from renewed(self.identity, self.lock)) else Done(self.initial())
         if event.name == "crash":
-            return Done(self.initial(), news=((LEASES, self.identity),))
+            return Done(self.initial(), notifications=((LEASES, self.identity),))
         return (yield from self.program.do(state, event))
 
-    def observe(self, state: Any, news: Any, *, can_wait: bool = True) -> Hashable | None:
-        return self.program.observe(state, news, can_wait=can_wait)
+    def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
+        return self.program.observe(state, change, can_wait=can_wait)
 
-    def hurried(self, state: Any, news: Any) -> Hashable | None:
-        return self.program.hurried(state, news)
+    def after_delivery(self, state: Any, change: Any) -> Hashable | None:
+        return self.program.after_delivery(state, change)
 
 
 def acquired(identity: str, lock: int) -> Generator[Call, Any, bool]:

@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model import api
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Got, Opened, Seen, Sent
-from kubeproof.conformance.systems.kubernetes.model.flat import aged
 from kubeproof.conformance.systems.kubernetes.model.informers import (
     BREAK,
     SEE,
@@ -22,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.informers import (
     to_see,
     watch_event,
 )
+from kubeproof.conformance.systems.kubernetes.model.normalization import aged
 from kubeproof.conformance.systems.kubernetes.model.programs import API, CLOCK, Call, Done, Program, Work
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
@@ -66,7 +66,8 @@ NOTHING = Outside()
 class Manager(Program):
     """`servers` are the API servers at which it may start. It may crash, and its watches may break, for a budget each.
 
-    If it `has_clock`, a key waits for its time; else its time may come whenever nothing is due. `is_flat`: see flat.py.
+    If it `has_clock`, a key waits for its time; else its time may come whenever nothing is due.
+    For `is_normalized`, see normalization.py.
     `outside` belongs to it alone, unless another component keeps it, which `kept_by` names.
     """
 
@@ -77,7 +78,7 @@ class Manager(Program):
     crashes: bool = False
     breaks: bool = False
     has_clock: bool = False
-    is_flat: bool = False
+    is_normalized: bool = False
     agent: str = "kube-controller-manager"
     outside: Outside = NOTHING
     kept_by: str = ""
@@ -120,7 +121,7 @@ class Manager(Program):
             first, *rest = state.pending[argument]
             if first.type == "ERROR":
                 return (yield from self._begun(state, argument, 0, now))
-            version = FIRST_VERSION - len(rest) if self.is_flat else first.version
+            version = FIRST_VERSION - len(rest) if self.is_normalized else first.version
             return self._seen(state, argument, News([watch_event(first)], version=version), tuple(rest))
         if event.name == BREAK:
             at, server = argument
@@ -128,16 +129,16 @@ class Manager(Program):
         number, key = argument
         return (yield from self._sync(state, number, key, now))
 
-    def observe(self, state: Managing, news: Seen, *, can_wait: bool = True) -> Hashable | None:
+    def observe(self, state: Managing, change: Seen, *, can_wait: bool = True) -> Hashable | None:
         if state.workers is None:
             return state
-        if self.is_flat:
-            state = state._replace(workers=aged(state.workers, self.watched[news.path]))
-        return announced(state, self.paths, news, self.lag if can_wait else None, is_flat=self.is_flat)
+        if self.is_normalized:
+            state = state._replace(workers=aged(state.workers, self.watched[change.path]))
+        return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
     def _version(self, new: Opened) -> int:
         """The version up to which a new watch has shown everything."""
-        return FIRST_VERSION - len(new.later) if self.is_flat else new.version
+        return FIRST_VERSION - len(new.later) if self.is_normalized else new.version
 
     def _controllers(self, state: Managing) -> Sequence[Controller]:
         return self.controllers(self.outside.restore(state.outside))

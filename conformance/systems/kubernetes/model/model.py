@@ -14,12 +14,12 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import REPEATED, RESTORES, Api, Got, Opened, Seen, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Promise
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
+from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.leadership import Lock
 from kubeproof.conformance.systems.kubernetes.model.manager import NOTHING, Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
-from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
 from kubeproof.impl.apiserver.bugs import KNOWN_BUGS as SERVER_BUGS
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import KNOWN_BUGS as CLIENT_BUGS
@@ -72,7 +72,7 @@ def model(
         has_repeated=REPEATED in made.budgets,
         has_backup=RESTORES in made.budgets,
         cancels_watches=made.cancels_watches,
-        is_flat=made.is_flat,
+        is_normalized=made.is_normalized,
     )
     budgets: dict[str, int | None] = {**made.budgets, **({LATE: late} if late else {})}
     system = Programs({API: server, **made.programs}, has_late_writes=LATE in budgets)
@@ -111,13 +111,13 @@ def _switch(fault: str) -> str:
 
 
 def _fields(program: Program) -> set[str]:
-    if isinstance(program, Unhurried):
+    if isinstance(program, LazyDelivery):
         return _fields(program.program)
     return {field.name for field in fields(program)} if is_dataclass(program) else set()
 
 
 def _faulty(program: Program, faults: Iterable[str]) -> Program:
-    if isinstance(program, Unhurried):
+    if isinstance(program, LazyDelivery):
         return replace(program, program=_faulty(program.program, faults))
     switches = {*map(_switch, faults)} & _fields(program)
     return replace(program, **dict.fromkeys(switches, True)) if switches else program  # type: ignore[type-var]
@@ -127,7 +127,7 @@ def _promised(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple
     promise: Promise = cluster.promise
 
     def holds(*states: Any) -> bool:
-        before: list[Any] = [each.before if isinstance(each, Busy) else each for each in states]
+        before: list[Any] = [each.before if isinstance(each, Suspended) else each for each in states]
         return promise.holds(View(server, before[0]), dict(zip(names, before, strict=True)))
 
     if not promise.is_goal:

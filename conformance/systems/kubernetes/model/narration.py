@@ -10,8 +10,8 @@ from kubeproof.conformance.explore.system import Action, Event, Local, Message, 
 from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LATELY, Answered, Asked, Busy, Programs
-from kubeproof.conformance.systems.kubernetes.model.unhurried import After
+from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LATELY, Answered, Asked, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.sentences import Write
 from kubeproof.impl.apiserver.messages import Response
 
@@ -40,13 +40,13 @@ _EVENTS = {
 def narrate(
     system: Programs,
     path: Sequence[tuple[tuple[Local, ...], Action]],
-    busy: Callable[[Busy], str] = lambda _: "sends a request that is delayed",
+    busy: Callable[[Suspended], str] = lambda _: "sends a request that is delayed",
 ) -> list[Narrated]:
     """Word each step of a path. The actor is the name of the component. `busy` words a stop between two requests."""
     return [Narrated(system.names[action.component], _sentence(system, before, action, busy)) for before, action in path]
 
 
-def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Busy], str]) -> str:
+def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Suspended], str]) -> str:
     name, (component, event, _) = system.names[action.component], action.taken[0]
     assert isinstance(event, Event)
     if event.name == "pause" and event.argument:
@@ -60,7 +60,7 @@ def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy:
     clauses = [f"observes {seen}"] if seen else []
     if writes:
         clauses.append(sentences.sentence("", writes).strip())
-    if isinstance(last, Busy):
+    if isinstance(last, Suspended):
         clauses.append(busy(last))
     elif event.name == "request without an answer":
         clauses.append("gets no response")
@@ -123,7 +123,7 @@ def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iter
 
 def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Write]:
     """Yield the changes between two states, write by write where the state keeps them apart."""
-    is_longer = not api.is_flat and len(after.log) > len(before.log)
+    is_longer = not api.is_normalized and len(after.log) > len(before.log)
     logs = [after.log[:length] for length in range(len(before.log) + 1, len(after.log) + 1)] if is_longer else [after.log]
     old = _objects(api, before.log)
     for log in logs:

@@ -29,11 +29,11 @@ class Call(NamedTuple):
 
 
 class Done(NamedTuple):
-    """The end of a step. `news` are handed over to components that are not waited for."""
+    """The end of a step. `notifications` are handed over to components that are not waited for."""
 
     state: Hashable
     answer: Hashable = None
-    news: tuple[tuple[str, Hashable], ...] = ()
+    notifications: tuple[tuple[str, Hashable], ...] = ()
 
 
 Work = Generator[Call, Any, Done | None]
@@ -53,7 +53,7 @@ class Program:
         raise NotImplementedError
 
     def acting(self, event: Event | None = None) -> Program:  # noqa: ARG002
-        """The program whose step it is to take part in an event, or to observe news. Equal ones take equal steps."""
+        """The program whose step it is to take part in an event, or to observe a change. Equal ones take equal steps."""
         return self
 
     def events(self, state: Any) -> Iterable[Event]:
@@ -72,15 +72,15 @@ class Program:
         """Answer a request."""
         raise NotImplementedError
 
-    def observe(self, state: Any, news: Any, *, can_wait: bool = True) -> Hashable | None:
-        """The state that has noted the news. None if it has no room for more: the step that makes them does not happen yet.
+    def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
+        """The state that has noted the change. None if it has no room for more: the step that makes it does not happen yet.
 
         That step cannot wait for a program whose write is late, as it makes no room before.
         """
         raise NotImplementedError
 
-    def hurried(self, state: Any, news: Any) -> Hashable | None:  # noqa: ARG002
-        """The state that has made room for the news. None if it does that by an event of its own."""
+    def after_delivery(self, state: Any, change: Any) -> Hashable | None:  # noqa: ARG002
+        """The state that has made room for the change. None if it does that by an event of its own."""
         return None
 
 
@@ -100,12 +100,12 @@ class Answered(NamedTuple):
     has_changed: bool
 
 
-class Informed(NamedTuple):
-    news: Hashable
+class Notification(NamedTuple):
+    change: Hashable
     kind: str = "news"
 
 
-class Busy(NamedTuple):
+class Suspended(NamedTuple):
     """A program in the middle of a step. If `is_late`, its next write has not reached its receiver."""
 
     before: Hashable
@@ -124,7 +124,7 @@ class Programs:
         self.names, self.programs = tuple(programs), tuple(programs.values())
         self._has_late_writes = has_late_writes
         self._observed: dict[tuple[int, Hashable, Hashable, bool, bool], tuple[Hashable | None, bool]] = {}
-        self._done: dict[tuple[int, Busy], tuple[Call | Done | None, bool]] = {}
+        self._done: dict[tuple[int, Suspended], tuple[Call | Done | None, bool]] = {}
         """Steps that programs have taken: the next call or the end, and whether anything was written."""
 
     def initial(self) -> tuple[Hashable, ...]:
@@ -133,7 +133,7 @@ class Programs:
 
     def events(self, component: int, state: Any) -> Iterator[Event]:
         """The events of a program. One in the middle of a step can only go on or crash."""
-        if isinstance(state, Busy):
+        if isinstance(state, Suspended):
             yield GO_ON
             yield from (each for each in self.programs[component].events(state.before) if each.name == "crash")
             return
@@ -146,13 +146,13 @@ class Programs:
         """Begin a step, or go on with a late one."""
         if event == GO_ON:
             return self._go_on(component, state, may_write=True)
-        before = state.before if isinstance(state, Busy) else state
+        before = state.before if isinstance(state, Suspended) else state
         is_late = event.name.endswith(LATELY)
         event = event._replace(name=event.name.removesuffix(LATELY), costs=None)
-        return self._go_on(component, Busy(*self.programs[component].prepared(before, event), is_late=is_late))
+        return self._go_on(component, Suspended(*self.programs[component].prepared(before, event), is_late=is_late))
 
     def receive(self, component: int, state: Any, message: Message) -> Step | None:
-        """Serve a request, go on with an answer, or note news."""
+        """Serve a request, go on with an answer, or note a change."""
         body: Any = message.body
         if isinstance(body, Answered):
             return self._go_on(component, state._replace(answers=(*state.answers, body)))
@@ -160,22 +160,22 @@ class Programs:
         if isinstance(body, Asked):
             done = program.serve(state, body.request)
             answer = Message(int(body.caller), Answered(done.answer, done.state != state), synchronous=True)
-            return Step(done.state, (*self._news(done), answer))
-        before = state.before if isinstance(state, Busy) else state
-        can_wait = not (isinstance(state, Busy) and state.is_late)
-        key = id(program.acting()), before, body.news, can_wait, isinstance(state, Busy)
+            return Step(done.state, (*self._notifications(done), answer))
+        before = state.before if isinstance(state, Suspended) else state
+        can_wait = not (isinstance(state, Suspended) and state.is_late)
+        key = id(program.acting()), before, body.change, can_wait, isinstance(state, Suspended)
         if key not in self._observed:
-            noted = program.observe(before, body.news, can_wait=can_wait)
+            noted = program.observe(before, body.change, can_wait=can_wait)
             is_full = noted is None
-            if is_full and not isinstance(state, Busy) and (hurried := program.hurried(before, body.news)):
-                noted = program.observe(hurried, body.news)
+            if is_full and not isinstance(state, Suspended) and (delivered := program.after_delivery(before, body.change)):
+                noted = program.observe(delivered, body.change)
             self._observed[key] = noted, is_full
         noted, is_full = self._observed[key]
         if noted is None:
             return Step(state, beyond=LAG)
-        return Step(state._replace(before=noted) if isinstance(state, Busy) else noted, labels=(LAG,) if is_full else ())
+        return Step(state._replace(before=noted) if isinstance(state, Suspended) else noted, labels=(LAG,) if is_full else ())
 
-    def _go_on(self, component: int, busy: Busy, *, may_write: bool = False) -> Step | None:
+    def _go_on(self, component: int, busy: Suspended, *, may_write: bool = False) -> Step | None:
         key = id(self.programs[component].acting(busy.event)), busy
         if key not in self._done:
             self._done[key] = _run(self.programs[component].do(busy.before, busy.event), busy)
@@ -189,13 +189,13 @@ class Programs:
             if not has_written:
                 return None
             done = Done(busy.before)  # a step that does not happen would take back what was written
-        return Step(done.state, self._news(done))
+        return Step(done.state, self._notifications(done))
 
-    def _news(self, done: Done) -> tuple[Message, ...]:
-        return tuple([Message(self.names.index(to), Informed(news), synchronous=True) for to, news in done.news])
+    def _notifications(self, done: Done) -> tuple[Message, ...]:
+        return tuple([Message(self.names.index(to), Notification(change), synchronous=True) for to, change in done.notifications])
 
 
-def _run(work: Work, busy: Busy) -> tuple[Call | Done | None, bool]:
+def _run(work: Work, busy: Suspended) -> tuple[Call | Done | None, bool]:
     """Run a step with the answers that there are. Returns its next call or its end, and whether it has changed something.
 
     A late one counts as such, too, since others have seen it begin.

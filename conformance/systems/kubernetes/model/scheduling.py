@@ -47,7 +47,7 @@ class Scheduling(NamedTuple):
 @dataclass(frozen=True)
 class SchedulerProgram(Program):
     """`choices` is how many of several equally good nodes are tried. If it `waits`, others act between two of its requests; else
-    it gets all responses at once. `is_flat`: see flat.py.
+    it gets all responses at once. `is_normalized`: see normalization.py.
     """
 
     bugs: Bugs = NO_BUGS
@@ -59,7 +59,7 @@ class SchedulerProgram(Program):
     breaks: bool = False
     lost_answers: bool = False
     ticks: bool = True
-    is_flat: bool = False
+    is_normalized: bool = False
     waits: bool = True
 
     @property
@@ -127,10 +127,10 @@ class SchedulerProgram(Program):
         after = Scheduling(_simple(scheduler.export(now)), (*calls, *_sent(new)), pending)
         return None if after == state else Done(after)
 
-    def observe(self, state: Scheduling | str, news: Seen, *, can_wait: bool = True) -> Hashable | None:
+    def observe(self, state: Scheduling | str, change: Seen, *, can_wait: bool = True) -> Hashable | None:
         if not isinstance(state, Scheduling):
             return state
-        return announced(state, self.paths, news, self.lag if can_wait else None, is_flat=self.is_flat)
+        return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
     def _start(self) -> Work:
         scheduler, pending = Scheduler(self.configuration, self.bugs), []

@@ -15,7 +15,7 @@ from kubeproof.conformance.refinement.judge import Abstract, Known, World
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.outside import Clouds
-from kubeproof.conformance.systems.kubernetes.model.programs import Busy, Program
+from kubeproof.conformance.systems.kubernetes.model.programs import Program, Suspended
 from kubeproof.conformance.systems.kubernetes.refinement.store import (
     NOTHING,
     Change,
@@ -97,7 +97,7 @@ class Cloud(StoreMap):
 
     def of_program(self, before: Hashable, after: Hashable) -> Abstract:
         """The end of a controller's step, with the load balancers that it has made or deleted."""
-        if not isinstance(before, Busy) or not isinstance(before.before, Managing) or not isinstance(after, Managing):
+        if not isinstance(before, Suspended) or not isinstance(before.before, Managing) or not isinstance(after, Managing):
             return NOTHING
         if not isinstance(after.outside, State):
             return NOTHING

@@ -16,7 +16,7 @@ from kubeproof.conformance.refinement.judge import Abstract, Facts, Known, World
 from kubeproof.conformance.systems.kubernetes.model.api import Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.outside import Machines, MachineState
-from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Busy, Program
+from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.refinement.store import (
     NOTHING,
     Change,
@@ -73,7 +73,7 @@ class Kubelets(StoreMap):
         _, before, cause, (after, sends, *_) = taken
         if isinstance(after, Stored):
             return replace(super().abstract(taken), given=_stated(sent_by(taken)))
-        state = before.before if isinstance(before, Busy) else before
+        state = before.before if isinstance(before, Suspended) else before
         if not isinstance(state, Managing) or not isinstance(state.outside, MachineState):
             return NOTHING
         if isinstance(cause, Event) and cause.name in RESTARTS and isinstance(after, Managing):

@@ -17,7 +17,7 @@ from kubeproof.conformance.explore.system import Event, Message, Model, Transiti
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Busy, Informed, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
 from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
@@ -234,12 +234,12 @@ def _repel(one: Object, two: Object) -> bool:
 
 def _at_rest(state: Any) -> Any:
     """The scheduler's state, before the step that it is taking if there is one."""
-    return state.before if isinstance(state, Busy) else state
+    return state.before if isinstance(state, Suspended) else state
 
 
 def _sent(state: Any) -> Pod | None:
     """The binding whose response is awaited."""
-    if isinstance(state, Busy) and state.event.name.startswith("request") and isinstance(state.before, Scheduling):
+    if isinstance(state, Suspended) and state.event.name.startswith("request") and isinstance(state.before, Scheduling):
         (_, sent), *_ = state.before.calls
         return _binding(sent)
     return None
@@ -247,7 +247,7 @@ def _sent(state: Any) -> Pod | None:
 
 def _looked_for(state: Any) -> str:
     """The pod that the scheduler reads to learn whether a binding without a response has worked, or ""."""
-    if isinstance(state, Busy) and state.event.name == "request" and isinstance(state.before, Scheduling):
+    if isinstance(state, Suspended) and state.event.name == "request" and isinstance(state.before, Scheduling):
         (number, _), *_ = state.before.calls
         task = dict(state.before.scheduler.tasks)[number]
         return task.pod.uid if isinstance(task, Binding) and task.point is Point.LOOK else ""
@@ -282,8 +282,8 @@ def _facts(body: Any) -> Iterator[Fact]:
     """The facts that a message implies."""
     if isinstance(body, Asked) and isinstance(body.request, Sent) and (binding := _binding(body.request)):
         yield spec.in_flight, (binding.uid, binding.node)
-    if isinstance(body, Informed) and isinstance(body.news, Seen):
-        yield from _deletions([body.news])
+    if isinstance(body, Notification) and isinstance(body.change, Seen):
+        yield from _deletions([body.change])
 
 
 def _remembered(state: Any) -> Iterator[Fact]:

@@ -1,6 +1,6 @@
 """Groups: the workloads that have to be explored together, because one reads or uses what another has.
 
-Room on nodes joins no workloads here. Whether it may get short is found out during the search (room.py).
+The capacity of nodes joins no workloads here. Whether it may get short is found out during the search (capacity.py).
 """
 
 from __future__ import annotations

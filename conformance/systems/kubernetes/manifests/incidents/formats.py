@@ -16,8 +16,8 @@ SYSTEM = "manifests"
 
 def replayed(path: str, run: RunReader[Event], limits: Limits) -> dict[str, Any]:
     """Take the steps of a Run again, and return the details of the result. Raises Different and InvalidInput."""
+    from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import incident
     from kubeproof.conformance.systems.kubernetes.manifests.incidents.runs import retrace
-    from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import incident
 
     counterexample, places, events = retrace(path, run, limits)
     found = incident(counterexample, places)

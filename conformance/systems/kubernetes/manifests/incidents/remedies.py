@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from itertools import count
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import INSTALL, named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
 from kubeproof.impl.apiserver import quantities

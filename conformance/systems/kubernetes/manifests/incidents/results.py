@@ -15,7 +15,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import Place, incident, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation

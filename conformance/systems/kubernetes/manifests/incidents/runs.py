@@ -21,7 +21,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.formats import SYSTEM
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import Place, changes, ending, named, told
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
 from kubeproof.conformance.systems.kubernetes.manifests.inputs.checks import checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, Scores, ref_of

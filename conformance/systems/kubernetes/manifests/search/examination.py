@@ -112,7 +112,7 @@ class _Examiner:
                 self._narrow(self._searched("merged"))
         if self._suspects is not None and not self._suspects:
             return
-        has_rivals = self._scope.room.has_rivals
+        has_rivals = self._scope.capacity.has_rivals
         search = self._searched("widened" if has_rivals else "alone")
         self._doubts = search.world.crowding.doubts
         self._narrow(search)

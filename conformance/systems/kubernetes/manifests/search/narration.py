@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 from zlib import crc32
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
     NodePhase,
     NodeView,

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import Request, Room, request_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Request, request_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import Hosts, Memo
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import Topology
 from kubeproof.impl.scheduler.framework import Decision, NodeInfo, PodInfo
@@ -41,8 +41,8 @@ class Doubts:
 class Crowding:
     """Compares what rivals weigh with what it costs to fill nodes."""
 
-    def __init__(self, room: Room, topology: Topology, hosts: Hosts, mode: Mode, peak: int) -> None:
-        self._room, self._topology, self._hosts, self.mode = room, topology, hosts, mode
+    def __init__(self, capacity: Capacity, topology: Topology, hosts: Hosts, mode: Mode, peak: int) -> None:
+        self._capacity, self._topology, self._hosts, self.mode = capacity, topology, hosts, mode
         self._peak = peak
         self.doubts = Doubts()
         self._costs = Memo(self._sorted_costs)
@@ -60,7 +60,7 @@ class Crowding:
             return [*decision.feasible], True
         ranked = sorted(zip(decision.totals, decision.feasible, strict=True), key=lambda each: -each[0])
         tiers = [[node for _, node in tier] for _, tier in groupby(ranked, lambda each: each[0])]
-        if not self._room.has_rivals:
+        if not self._capacity.has_rivals:
             return tiers[0], True
         reached: list[NodeInfo] = []
         for tier in tiers:
@@ -75,12 +75,12 @@ class Crowding:
         """Note what other groups may have to do with a pod that fits nowhere."""
         if self.mode == "merged":
             return
-        if (has_victims and self._room.has_rivals) or (self._may_preempt(pod) and lacks_only_room()):
+        if (has_victims and self._capacity.has_rivals) or (self._may_preempt(pod) and lacks_only_room()):
             self.doubts.is_entangled = True
 
     def on_named_node(self, pod: PodInfo, node: NodeInfo) -> None:
         """Note whether other groups might make a kubelet reject a pod that names its node."""
-        if self._room.has_rivals and self._may_be_full(pod, [node]):
+        if self._capacity.has_rivals and self._may_be_full(pod, [node]):
             self.doubts.is_entangled = True
 
     def require_room(self, pod: PodInfo, blocks: Sequence[int], present: int) -> None:
@@ -88,13 +88,13 @@ class Crowding:
 
         Terminating pods only delay it, unless it can preempt.
         """
-        request, room = request_of(pod), self._room
-        own = room.weight([room.own_request], request) * (self._peak if self._may_preempt(pod) else present)
-        if sum(max(0, cost) for block in blocks for cost in self._costs[block, request]) <= room.rival_weight[request] + own:
+        request, capacity = request_of(pod), self._capacity
+        own = capacity.weight([capacity.own_request], request) * (self._peak if self._may_preempt(pod) else present)
+        if sum(max(0, cost) for block in blocks for cost in self._costs[block, request]) <= capacity.rival_weight[request] + own:
             raise NeedsNodes
 
     def _may_preempt(self, pod: PodInfo) -> bool:
-        return self._room.outranks_others(pod.priority) and pod.spec.get("preemptionPolicy") != "Never"
+        return self._capacity.outranks_others(pod.priority) and pod.spec.get("preemptionPolicy") != "Never"
 
     def _starves(self, pod: PodInfo) -> None:
         self.doubts.is_starved = True
@@ -102,22 +102,24 @@ class Crowding:
 
     def _may_be_full(self, pod: PodInfo, nodes: Sequence[NodeInfo]) -> bool:
         """In a symmetric state these may be any nodes of their blocks, so the cheapest ones count."""
-        request, room, topology = request_of(pod), self._room, self._topology
+        request, capacity, topology = request_of(pod), self._capacity, self._topology
         taken: dict[int, list[float]] = {}
         for node in nodes:
             block = topology.block_of[topology.number[node.name]]
-            taken.setdefault(block, []).append(room.weight(map(request_of, node.pods), request) if node.pods else 0)
+            taken.setdefault(block, []).append(capacity.weight(map(request_of, node.pods), request) if node.pods else 0)
         cost = sum(
             max(0, each - own)
             for block, weights in taken.items()
             for each, own in zip(self._costs[block, request], sorted(weights), strict=False)
         )
-        return cost <= room.rival_weight[request]
+        return cost <= capacity.rival_weight[request]
 
     def _sorted_costs(self, key: tuple[int, Request]) -> list[float]:
         block, request = key
         topology = self._topology
-        costs = [sorted([self._room.cost[name, request] for name in topology.members[each]]) for each in topology.twins[block]]
+        costs = [
+            sorted([self._capacity.cost[name, request] for name in topology.members[each]]) for each in topology.twins[block]
+        ]
         return (
             min(costs, key=lambda some: sum(max(0, each) for each in some))
             if self.mode == "merged"

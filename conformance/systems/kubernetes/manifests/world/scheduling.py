@@ -7,9 +7,9 @@ from itertools import islice
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, budget_status_json
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import bound, provisioned, taken
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Scores

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, Room
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     CORDONED,
@@ -52,8 +52,8 @@ class Likeness(NamedTuple):
 class Topology:
     """Nodes are numbered zone by zone, and block by block."""
 
-    def __init__(self, nodes: Sequence[Json], room: Room, likeness: Likeness) -> None:
-        self._room, self._likeness = room, likeness
+    def __init__(self, nodes: Sequence[Json], capacity: Capacity, likeness: Likeness) -> None:
+        self._capacity, self._likeness = capacity, likeness
         self._is_hostname_unique = len({each["metadata"]["labels"][HOSTNAME] for each in nodes}) == len(nodes)
         keyed = [(self._zone(each), self._kind(each, number), number) for number, each in enumerate(nodes)]
         self.nodes: list[Json] = []
@@ -126,13 +126,13 @@ class Topology:
         return json.dumps([relevant, taints, condition, self._size(name)], sort_keys=True)
 
     def _size(self, name: str) -> object:
-        slots = self._room.slots(name)
+        slots = self._capacity.slots(name)
         if self._likeness.is_merged or slots >= self._likeness.depth:
             return None
-        return slots if self._room.has_equal_requests else self._free(name)
+        return slots if self._capacity.has_equal_requests else self._free(name)
 
     def _free(self, name: str) -> list[int]:
-        return [self._room.free[name].get(resource, 0) for resource, _ in self._room.own_request]
+        return [self._capacity.free[name].get(resource, 0) for resource, _ in self._capacity.own_request]
 
     def _differ_in_room(self, blocks: Sequence[int]) -> bool:
         names = [name for block in blocks for name in self.members[block]]
@@ -163,7 +163,7 @@ class Topology:
         spec = {"taints": taints, "unschedulable": seen == CORDONED or bool(node["spec"].get("unschedulable"))}
         free = {
             name: f"{max(0, each)}m" if name == "cpu" else str(max(0, each))
-            for name, each in self._room.free[self.names[number]].items()
+            for name, each in self._capacity.free[self.names[number]].items()
         }
         return ObjectInfo(node | {"kind": "Node", "spec": spec, "status": node["status"] | {"allocatable": free}})
 

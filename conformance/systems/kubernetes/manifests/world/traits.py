@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import ZONE, Room
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, Stage
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
@@ -47,8 +47,8 @@ ALL = Reductions()
 class Traits:
     """What the pods of a group ask for, in any version."""
 
-    def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], room: Room) -> None:
-        self._inventory, self._group, self._stages, self._room = inventory, group, stages, room
+    def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity) -> None:
+        self._inventory, self._group, self._stages, self._capacity = inventory, group, stages, capacity
         self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
         self._kinds = {each.ref.kind for each in group.workloads}
         self._events = {each for stage in stages for each in stage.events}
@@ -106,7 +106,9 @@ class Traits:
     def terminating_takes_room(self) -> bool:
         """Whether a terminating pod may keep another one off a usable node."""
         is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
-        return is_replaced and (self._room.has_rivals or any(self._room.slots(name) < self.peak for name in self._room.free))
+        return is_replaced and (
+            self._capacity.has_rivals or any(self._capacity.slots(name) < self.peak for name in self._capacity.free)
+        )
 
     @property
     def can_merge(self) -> bool:

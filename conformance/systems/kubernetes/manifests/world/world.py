@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Relations
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.room import Demand, Room
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
@@ -56,8 +56,8 @@ class Scope:
     def __init__(self, cluster: Cluster, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> None:
         self.inventory, self.stages = cluster.inventory, stages
         self.group = cluster.relations.group(workloads, stages)
-        self.room = Room(cluster.demand, workloads, stages)
-        self.traits = Traits(cluster.inventory, self.group, stages, self.room)
+        self.capacity = Capacity(cluster.demand, workloads, stages)
+        self.traits = Traits(cluster.inventory, self.group, stages, self.capacity)
         crowds = Counter([node for each in workloads for node, _ in cluster.demand.placed[each]])
         self.first_depth = SPARE_DEPTH + max(crowds.values(), default=0)
 
@@ -71,12 +71,14 @@ class World:
         self.is_merged = is_merged = mode == "merged"
         words = traits.words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
         has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
-        self.topology = Topology(inventory.nodes, scope.room, Likeness(words, has_zones, depth or scope.first_depth, is_merged))
+        self.topology = Topology(
+            inventory.nodes, scope.capacity, Likeness(words, has_zones, depth or scope.first_depth, is_merged)
+        )
         self.hosts = Hosts()
         self.templates = Templates(inventory, group)
         self.controllers = Controllers(group.workloads, self.templates, effort)
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
-        self.crowding = Crowding(scope.room, self.topology, self.hosts, mode, traits.peak)
+        self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
         self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)
         takes_room = not is_merged and traits.terminating_takes_room
         self._lingers = not reductions.termination or takes_room or traits.reads_terminating(is_hard_only=is_merged)

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import START, Sent, View, uid
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
+from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, condition, new, report
 from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Work
-from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object
@@ -91,10 +91,10 @@ def rolling_update(bugs: Bugs) -> Cluster:
 
     image = send("PATCH", DEPLOYMENTS.path(DEFAULT, "web"), {"spec": {"template": _template("app:2")}})
     controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
-    manager = Unhurried(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, crashes=True, is_flat=True))
+    manager = LazyDelivery(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, crashes=True, is_normalized=True))
     promise = Promise("enough_are_available", "During a rolling update a pod is always available.", is_available)
     programs = {"manager": manager, "kubelets": Readiness(), "user": User((image,))}
-    return Cluster(promise, programs, tuple(_setup()), {"crashes": 1}, is_flat=True)
+    return Cluster(promise, programs, tuple(_setup()), {"crashes": 1}, is_normalized=True)
 
 
 def unready_pod(bugs: Bugs) -> Cluster:
@@ -104,10 +104,10 @@ def unready_pod(bugs: Bugs) -> Cluster:
         return [pod["metadata"]["name"] for pod in view.all("pods")] == ["web-1"]
 
     controllers = DEPLOYMENT, replica_set(bugs.of(ControllerBugs()))
-    manager = Unhurried(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, is_flat=True))
+    manager = LazyDelivery(Manager(lambda _: controllers, bugs.of(ClientBugs()), lag=LAG, is_normalized=True))
     promise = Promise("unready_pods_stay", "A pod is not replaced because it is not ready.", stays)
     programs = {"manager": manager, "kubelets": User((report("web-1", "False"), report("web-1")))}
-    return Cluster(promise, programs, tuple(_setup()), is_flat=True)
+    return Cluster(promise, programs, tuple(_setup()), is_normalized=True)
 
 
 CLUSTERS: Clusters = {"rolling-update": rolling_update, "unready-pod": unready_pod}

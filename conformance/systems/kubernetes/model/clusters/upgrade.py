@@ -40,9 +40,9 @@ class Master(Program):
     def do(self, state: Version, _event: Event) -> Work:
         return Done(state._replace(leads=True)) if (yield from acquired(self.name, 0)) else None
 
-    def observe(self, state: Version, news: str, *, can_wait: bool = True) -> Version:  # noqa: ARG002
+    def observe(self, state: Version, change: str, *, can_wait: bool = True) -> Version:  # noqa: ARG002
         """A program is replaced by a new one."""
-        return Version(state.new | {news}, state.leads and news != MANAGER)
+        return Version(state.new | {change}, state.leads and change != MANAGER)
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class Operator(Program):
         yield from ()
         replaced = self.order[state]
         ended = [(LEASES, master) for master, program in replaced if program == MANAGER]
-        return Done(state + 1, news=(*replaced, *ended))
+        return Done(state + 1, notifications=(*replaced, *ended))
 
 
 def rolling_upgrade(_bugs: Bugs, *, servers_first: bool = False) -> Cluster:

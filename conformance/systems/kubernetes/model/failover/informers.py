@@ -15,15 +15,15 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import REPLICA_SET
 from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import has_room
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS
-from kubeproof.conformance.systems.kubernetes.model.flat import without_old_status
+from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leading, Leases
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
+from kubeproof.conformance.systems.kubernetes.model.normalization import without_old_status
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Busy, Component, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LAG, LATE, Component, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
-from kubeproof.conformance.systems.kubernetes.model.unhurried import Unhurried
 from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS
@@ -58,18 +58,18 @@ def model(
     """Build the model. `fault` happens to masters so many times; users delete pods, and change the number of replicas.
 
     Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written.
-    With `every_order` they see each change in a step of its own, else see unhurried.py.
+    With `every_order` they see each change in a step of its own, else see lazy_delivery.py.
     """
     template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
     setup = (ACCOUNT, *[new_node(f"node-{each}") for each in range(nodes)], new(REPLICA_SETS, "web", spec=template))
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
     on = Bugs(bugs)
     controllers = (replica_set(on.of(ControllerBugs())),)
-    manager = Manager(lambda _: controllers, on.of(ClientBugs()), lag=lag, is_flat=True)
-    scheduler = SchedulerProgram(on.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_flat=True, waits=False)
+    manager = Manager(lambda _: controllers, on.of(ClientBugs()), lag=lag, is_normalized=True)
+    scheduler = SchedulerProgram(on.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_normalized=True, waits=False)
     for master in range(masters):
         for lock, (name, each) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
-            program = each if every_order else Unhurried(each, without_old_status)
+            program = each if every_order else LazyDelivery(each, without_old_status)
             may_crash = fault in ("crash", "partition")
             programs[f"{name} {master}"] = Leading(program, f"{name} {master}", lock, may_crash=may_crash)
 
@@ -80,7 +80,7 @@ def model(
             yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
 
     watches = {name: program.paths for name, program in programs.items()}
-    server = Api(setup, watches, is_flat=True, operations=operations)
+    server = Api(setup, watches, is_normalized=True, operations=operations)
     budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: int(fault == "partition")}
     budgets["pauses" if fault == "pause" else "crashes"] = faults if fault != "none" else 0
     system = Programs({API: server, **programs}, has_late_writes=fault == "partition")
@@ -113,7 +113,7 @@ def _observable(server: Api, replicas: int) -> Iterator[Property]:
         return not isinstance(state, Stored) or has_room(View(server, state), None)
 
     def one_leader(one: Any, other: Any) -> bool:
-        one, other = (each.before if isinstance(each, Busy) else each for each in (one, other))
+        one, other = (each.before if isinstance(each, Suspended) else each for each in (one, other))
         return not (_works(one) and _works(other) and type(one) is type(other))
 
     yield Property("more_pods", "There are more pods than anybody has requested.", no_more_pods)

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.operator.replica import IDLE
 from kubeproof.conformance.systems.kubernetes.model.operator.requests import USER, Change, Changes, given, require_effects, shown
 from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds, Rule, properties
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import Turns, is_leading
-from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Busy, Program
+from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Program, Suspended
 
 __all__ = ["IDLE", "Change", "Operator", "Reconcile", "Request", "Rule", "operator_model"]
 
@@ -71,7 +71,7 @@ def operator_model(
     )
 
 
-def _stopped(operator: Operator, busy: Busy) -> str:
+def _stopped(operator: Operator, busy: Suspended) -> str:
     """Word a stop between two requests."""
     sent = operator.request_in(busy) if busy.event == RECONCILE else None
     write = sent and sentences.of_request(sent.request())
@@ -80,7 +80,7 @@ def _stopped(operator: Operator, busy: Busy) -> str:
 
 
 def _describe(operator: Operator, value: Any) -> str:
-    if not isinstance(value, Busy):
+    if not isinstance(value, Suspended):
         return describe(value)
     if value.event != RECONCILE:
         return "paused before a change"

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX
 from kubeproof.conformance.systems.kubernetes.model.operator.requests import checked, shown
-from kubeproof.conformance.systems.kubernetes.model.programs import API, Busy, Call, Done, Program, Work
+from kubeproof.conformance.systems.kubernetes.model.programs import API, Call, Done, Program, Suspended, Work
 from kubeproof.impl.client.requests import Object
 
 
@@ -61,10 +61,10 @@ class Operator(Program):
             responses = (*responses, (yield Call(API, sent, is_write=sent.method != "GET")))
         return None
 
-    def observe(self, _state: str, news: str, *, can_wait: bool = True) -> str:  # noqa: ARG002
-        return news
+    def observe(self, _state: str, change: str, *, can_wait: bool = True) -> str:  # noqa: ARG002
+        return change
 
-    def request_in(self, busy: Busy) -> Sent | None:
+    def request_in(self, busy: Suspended) -> Sent | None:
         """The next request of a pass that has started."""
         responses: Any = tuple([each.answer for each in busy.answers])
         return self.request_after(responses)

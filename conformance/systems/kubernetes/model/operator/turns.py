@@ -20,10 +20,10 @@ from kubeproof.conformance.systems.kubernetes.model.programs import (
     LATE,
     Answered,
     Asked,
-    Busy,
     Component,
-    Informed,
+    Notification,
     Programs,
+    Suspended,
 )
 
 READ, WRITE, PAUSE = Event("read"), Event("write"), Event("pause")
@@ -31,11 +31,11 @@ READ, WRITE, PAUSE = Event("read"), Event("write"), Event("pause")
 
 def is_leading(state: object) -> bool:
     """Whether this is the state of a leader in the middle of a pass."""
-    return isinstance(state, Busy) and not state.is_late
+    return isinstance(state, Suspended) and not state.is_late
 
 
 class Turns(Programs):
-    """The system. A replica in the middle of a pass is Busy, and late once it has been paused."""
+    """The system. A replica in the middle of a pass is Suspended, and late once it has been paused."""
 
     def joint_events(self) -> Iterator[JointEvent]:
         """The single requests of each replica, and its pause."""
@@ -55,7 +55,7 @@ class Turns(Programs):
             return super().step(component, state, event)
         if state == STANDBY:
             return None
-        busy = Busy(IDLE, RECONCILE) if state == IDLE else state
+        busy = Suspended(IDLE, RECONCILE) if state == IDLE else state
         sent = self._next(component, busy)
         if sent is None or (sent.method == "GET") != (event == READ):
             return None
@@ -68,10 +68,10 @@ class Turns(Programs):
             return super().receive(component, state, message)
         busy = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
         has_ended = self._next(component, busy) is None
-        news = self._others(component, IDLE if has_ended else STANDBY) if is_leading(busy) else ()
-        return Step(busy.before if has_ended else busy, news)
+        notifications = self._others(component, IDLE if has_ended else STANDBY) if is_leading(busy) else ()
+        return Step(busy.before if has_ended else busy, notifications)
 
-    def _next(self, component: int, busy: Busy) -> Sent | None:
+    def _next(self, component: int, busy: Suspended) -> Sent | None:
         replica = self.programs[component]
         assert isinstance(replica, Operator)
         return replica.request_in(busy)
@@ -81,4 +81,4 @@ class Turns(Programs):
 
     def _others(self, leader: int, state: str) -> tuple[Message, ...]:
         """Put the other replicas into this state. One that is paused gets there when its own pass ends."""
-        return tuple([Message(each, Informed(state), synchronous=True) for each in self._replicas() if each != leader])
+        return tuple([Message(each, Notification(state), synchronous=True) for each in self._replicas() if each != leader])

@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.stories import told
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Verb, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from tests import commands

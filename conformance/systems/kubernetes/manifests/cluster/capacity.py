@@ -1,4 +1,4 @@
-"""Room on nodes: what pods outside a group take, and whether they might leave too little.
+"""The capacity of nodes: what pods outside a group take, and whether they might leave too little.
 
 Pods of a dump that an event does not move are load. All other pods are rivals, which might be anywhere. The weight of a pod is
 the largest share of a node that it requests of any resource. To keep a pod off a node, rivals must add some weight there: the
@@ -68,7 +68,7 @@ class Demand:
         return motion
 
 
-class Room:
+class Capacity:
     """What the other workloads leave to a group during an event."""
 
     def __init__(self, demand: Demand, own: Collection[Workload], stages: tuple[Stage, ...]) -> None:

@@ -1,12 +1,12 @@
-"""Programs that see changes at the last moment, so that fewer orders of events are explored.
+"""Delivers informer events as late as possible, so that fewer interleavings are explored.
 
-What a program has seen makes no difference until it acts upon it. So it sees changes only right before a step of its own, as many
-as it likes, or when it has no room for more. A step that changes no object is taken only if everything was seen: before, it would
-only rule out what the program can still do. The objects get into the same states as if each change were seen in its own step: a
-test compares them.
+A component's cache makes no difference until the component acts on it. So any number of pending events is delivered right before
+one of its steps, and otherwise only when its lag is at the bound. A step that changes no object is taken only with an up-to-date
+cache: earlier, it would only rule out what the component can still do. The objects reach the same states as if each event were
+delivered in a step of its own: a test compares them.
 
-When one step makes more changes than a program has room for, the program may see some of them in between. If it saw them only in
-steps of its own, that step would never happen.
+When one step makes more changes than the bound on lag allows, some of them are delivered during that step. Otherwise it could
+never happen.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen
-from kubeproof.conformance.systems.kubernetes.model.flat import changed
 from kubeproof.conformance.systems.kubernetes.model.informers import SEE
+from kubeproof.conformance.systems.kubernetes.model.normalization import changed
 from kubeproof.conformance.systems.kubernetes.model.programs import Program, Work
 
 WORK = "sync", "schedule"
@@ -34,7 +34,7 @@ class After(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Unhurried(Program):
+class LazyDelivery(Program):
     """A program with informers. `simplified` leaves out of the text of an object what makes no difference to it."""
 
     program: Program
@@ -76,12 +76,12 @@ class Unhurried(Program):
         is_in_vain = event.name in WORK and any(state.pending) and not has_written
         return None if is_in_vain else done
 
-    def observe(self, state: Any, news: Any, *, can_wait: bool = True) -> Hashable | None:
-        noted = self.program.observe(state, news, can_wait=can_wait)
+    def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
+        noted = self.program.observe(state, change, can_wait=can_wait)
         return changed(noted, self.simplified)  # type: ignore[no-any-return]
 
-    def hurried(self, state: Any, news: Seen) -> Hashable:
-        return self._after(state, tuple([int(path == news.path) for path in self.paths]))  # type: ignore[no-any-return]
+    def after_delivery(self, state: Any, change: Seen) -> Hashable:
+        return self._after(state, tuple([int(path == change.path) for path in self.paths]))  # type: ignore[no-any-return]
 
     def _after(self, state: Any, changes: tuple[int, ...]) -> Any:
         """The state after so many changes of each watch were seen."""

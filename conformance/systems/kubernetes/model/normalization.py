@@ -1,7 +1,8 @@
-"""States that do not grow, however much is written: versions and uids are named by what they mean now.
+"""Normalizes resource versions and uids, so that the state space stays finite however often objects are written.
 
-The newest state of an object always has the same version, and new objects get the lowest free number (api.py, `is_flat`). So who
-has an older state, or an object that is gone, notes that as soon as the change is announced, before it has seen it.
+The latest state of an object always has the same version, and a new object gets the lowest free number (`is_normalized` in
+api.py). A component that caches an older state, or a deleted object, must therefore rename its copy as soon as the change is
+made, before its informer delivers it.
 """
 
 from __future__ import annotations
@@ -20,16 +21,16 @@ from kubeproof.impl.scheduler.framework import ObjectInfo
 State = TypeVar("State")
 
 
-def outdated(state: State, news: Seen) -> State:
+def outdated(state: State, change: Seen) -> State:
     """The state of a program that has an older state of an object than this one."""
-    uid = f'"uid": "{json.loads(news.text)["metadata"]["uid"]}"'
+    uid = f'"uid": "{json.loads(change.text)["metadata"]["uid"]}"'
     newest, old = (f'"resourceVersion": "{version}", {uid}' for version in (FIRST_VERSION, FIRST_VERSION - 1))
     return _replaced(state, {newest: old})  # type: ignore[no-any-return]
 
 
-def gone(state: State, news: Seen) -> State:
+def gone(state: State, change: Seen) -> State:
     """The state of a program that may still know an object that is gone. Its uid, and a generated name, may be given again."""
-    metadata = json.loads(news.text)["metadata"]
+    metadata = json.loads(change.text)["metadata"]
     names = {metadata["uid"]: "uid"} | ({metadata["name"]: "name"} if "generateName" in metadata else {})
     text = repr(state)
     number = next(each for each in count(1) if f"gone-{each}-" not in text)

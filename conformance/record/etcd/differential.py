@@ -38,7 +38,7 @@ class Differs(Exception):
     """An answer or an event differs from the reference's."""
 
 
-class Beside:
+class Differential:
     """A new member, compared with a new reference. `died`: both have panicked. `arrived`: the equal responses on the stream."""
 
     def __init__(self, member: Member, client: Client, stream: Stream, replay: Replay) -> None:

@@ -31,7 +31,7 @@ from kubeproof.impl.raft.types import Message
 
 LENGTH = 200
 """The number of steps in a path."""
-UNDER_WAY = 12
+IN_FLIGHT_MAX = 12
 """The greatest number of messages in flight. Beyond it, random ones are lost."""
 DELIVERED, LOST, TWICE = 0.6, 0.05, 0.05
 """The probabilities that the next step delivers a message, that this message is lost instead, and that it stays in flight."""
@@ -40,14 +40,14 @@ READS = 4
 ENDLESS = 10**6
 
 
-def beyond(setup: Setup) -> Setup:
+def unbounded(setup: Setup) -> Setup:
     """Return the same setup without its bounds: every event that is possible at all is unlimited."""
-    unbounded: dict[str, Any] = {name: ENDLESS for name in BUDGETS if type(getattr(setup, name)) is int and getattr(setup, name)}
-    return replace(setup, **unbounded)
+    budgets: dict[str, Any] = {name: ENDLESS for name in BUDGETS if type(getattr(setup, name)) is int and getattr(setup, name)}
+    return replace(setup, **budgets)
 
 
 @dataclass
-class Ways:
+class RandomWalks:
     """Random paths of a setup. `taken` counts their steps. The program has a conversation for each member."""
 
     setup: Setup
@@ -57,12 +57,12 @@ class Ways:
     def run(self, steps: int, seed: int, limits: Limits) -> Difference | None:
         """Return the first difference within this many steps, shrunk."""
         random = Random(seed)
-        members = begun(self.setup)
+        members = started(self.setup)
         with ExitStack() as processes:
             pairs = [self._pair(processes, members, number) for number in self.setup.ids]
             while self.taken < steps:
-                if (found := self._way(pairs, random, min(LENGTH, steps - self.taken), limits)) is not None:
-                    return _shortened(*found)
+                if (found := self._walk(pairs, random, min(LENGTH, steps - self.taken), limits)) is not None:
+                    return _shrunk(*found)
         return None
 
     def _pair(self, processes: ExitStack, members: Members, number: int) -> Pair:
@@ -70,11 +70,11 @@ class Ways:
         processes.callback(conversation.end)
         return Pair(members, conversation, number)
 
-    def _way(self, pairs: Sequence[Pair], random: Random, steps: int, limits: Limits) -> tuple[Pair, Difference] | None:
+    def _walk(self, pairs: Sequence[Pair], random: Random, steps: int, limits: Limits) -> tuple[Pair, Difference] | None:
         for pair in pairs:
             if (found := pair.begin()) is not None:
                 return pair, found
-        cluster = Wandering(self.setup, pairs, random)
+        cluster = WalkingCluster(self.setup, pairs, random)
         for _ in range(steps):
             limits.check()
             number, cause = cluster.next()
@@ -83,35 +83,35 @@ class Ways:
                 return pairs[number - 1], found
             if pairs[number - 1].has_ended:
                 break
-            cluster.under_way += pairs[number - 1].sends
+            cluster.in_flight += pairs[number - 1].sends
         return None
 
 
-def begun(setup: Setup) -> Members:
+def started(setup: Setup) -> Members:
     """Return members in the states where the setup begins."""
     return Begun(setup, first=tuple(prepared(setup)[0]))
 
 
-class Wandering:
+class WalkingCluster:
     """A cluster on a random path. Each path has random weights for the kinds of events."""
 
     def __init__(self, setup: Setup, pairs: Sequence[Pair], random: Random) -> None:
         self._setup = setup
         self._pairs = pairs
         self._random = random
-        self._likings: dict[str, float] = {}
-        self.under_way: list[system.Message] = []
+        self._weights: dict[str, float] = {}
+        self.in_flight: list[system.Message] = []
 
     def next(self) -> tuple[int, Cause]:
         """Choose the next cause, and the member that it concerns."""
         random = self._random
-        while self.under_way and random.random() < DELIVERED:
-            at, chance = random.randrange(len(self.under_way)), random.random()
-            message = self.under_way[at] if chance < TWICE else self.under_way.pop(at)
-            if not TWICE <= chance < TWICE + LOST and len(self.under_way) < UNDER_WAY:
+        while self.in_flight and random.random() < DELIVERED:
+            at, chance = random.randrange(len(self.in_flight)), random.random()
+            message = self.in_flight[at] if chance < TWICE else self.in_flight.pop(at)
+            if not TWICE <= chance < TWICE + LOST and len(self.in_flight) < IN_FLIGHT_MAX:
                 return message.to + 1, message
         choices = [(pair.number, cause) for pair in self._pairs for cause in self._own(pair)]
-        weights = [self._liking(cause) for _, cause in choices]
+        weights = [self._weight(cause) for _, cause in choices]
         return random.choices(choices, weights)[0]
 
     def _own(self, pair: Pair) -> Iterator[Cause]:
@@ -119,9 +119,9 @@ class Wandering:
         if self._setup.reads:
             yield system.Message(pair.number - 1, Ask(self._random.randint(1, READS), again=True), synchronous=True)
 
-    def _liking(self, cause: Cause) -> float:
+    def _weight(self, cause: Cause) -> float:
         name = cause.name if isinstance(cause, system.Event) else "read"
-        return self._likings.setdefault(name, self._random.choice(LIKINGS))
+        return self._weights.setdefault(name, self._random.choice(LIKINGS))
 
 
 class Pair:
@@ -191,7 +191,7 @@ class Pair:
         return difference(self.number, before, cause, ours, theirs, tuple(self.history))
 
 
-def _shortened(pair: Pair, found: Difference) -> Difference:
+def _shrunk(pair: Pair, found: Difference) -> Difference:
     """Shrink the history: remove ever smaller parts, as long as the same fields differ."""
     history = tuple(pair.history)
     size = max(1, len(history) // 2)
