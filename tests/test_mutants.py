@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+
 import pytest
 
 from benchmarks.mutants.coverage import Covered
@@ -35,6 +37,18 @@ def test_fates() -> None:
     assert trial(MUTATION, checks, {"finds": Covered(1, {})}, 10).fate is Fate.NOT_EXECUTED
     assert trial(MUTATION, checks, {"finds": Covered(1, EXECUTED)}, -1).fate is Fate.UNDECIDED
     assert outage() == ""
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
+def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
+    checks, covered = {"finds": outage}, {"finds": Covered(1, EXECUTED)}
+    gc.freeze()
+    try:
+        assert trial(MUTATION, checks, covered, 10).fate is Fate.FOUND
+    finally:
+        gc.unfreeze()
+    same = Mutation.of(PATH, "down and down ==", "down and down ==")
+    assert trial(same, checks, covered, 10) == (Fate.UNDECIDED, f"{PATH}:{same.line}: the mutation changes no function")
 
 
 def test_families_of_checks_share_the_time() -> None:

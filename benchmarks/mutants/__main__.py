@@ -1,15 +1,16 @@
-"""Tries a seeded sample of the mutants of each package, and prints those that were not found, the scores, and the coverage."""
+"""Tries a seeded sample of the mutants of each package, or those of a table. Prints their fates, the scores, and the coverage."""
 
 from __future__ import annotations
 
 import argparse
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from random import Random
 
 from benchmarks.mutants import coverage
 from benchmarks.mutants.checks import EXPLORE, checks, warm_up
-from benchmarks.mutants.mutations import Mutation, generated
+from benchmarks.mutants.mutations import Mutation, generated, listed
 from benchmarks.mutants.statements import Lines, all_statements
 from benchmarks.mutants.trial import Fate, trial
 
@@ -37,17 +38,20 @@ def main() -> None:
     parser.add_argument("--package", action="append", choices=PACKAGES, help="only this package; repeatable")
     parser.add_argument("--count", type=int, default=20, help="mutants of each package")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--seconds", type=float, default=20, help="processor time after which no check of a mutant starts")
+    parser.add_argument("--table", type=Path, help="try the mutants of this file instead, such as benchmarks/mutants/unsafe.tsv")
+    parser.add_argument("--seconds", type=float, default=60, help="processor time after which no check of a mutant starts")
     options = parser.parse_args()
     statements, measured, shipped = all_statements(), coverage.read(), checks()
     warm_up()
     fates = {package: Counter[Fate]() for package in options.package or PACKAGES}
-    for package, counts in fates.items():
-        for mutation in sample(package, statements, options.count, options.seed):
-            fate, reason = trial(mutation, shipped, measured, options.seconds)
-            counts[fate] += 1
-            if fate not in (Fate.FOUND, Fate.CRASHED):
-                print(f"{fate}{reason and f' ({reason})'}: {mutation}", flush=True)
+    if options.table:
+        mutations = [mutation for mutation in listed(options.table) if mutation.package in fates]
+    else:
+        mutations = [mutation for package in fates for mutation in sample(package, statements, options.count, options.seed)]
+    for mutation in mutations:
+        fate, reason = trial(mutation, shipped, measured, options.seconds)
+        fates[mutation.package][fate] += 1
+        print(f"{fate}{reason and f' ({reason})'}: {mutation}", flush=True)
     print(_row("package", *Fate, "score", "explored", "executed"))
     for package, counts in fates.items():
         score = (counts[Fate.FOUND] + counts[Fate.CRASHED]) / max(1, counts.total())

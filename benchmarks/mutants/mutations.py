@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import ast
+import csv
 import gc
 from collections.abc import Iterator
 from importlib import import_module
+from pathlib import Path
 from types import CodeType, FunctionType
 from typing import NamedTuple
 
@@ -32,12 +34,18 @@ class Mutation(NamedTuple):
     text: str
 
     @classmethod
-    def of(cls, path: str, old: str, new: str) -> Mutation:
-        """Return the mutation that replaces a text, which must occur in exactly one line."""
+    def of(cls, path: str, old: str, new: str, near: int = 0) -> Mutation:
+        """Return the mutation that replaces a text, in the line that is nearest to a number: lines move when a file is edited."""
         found = [(number, line) for number, line in enumerate((ROOT / path).read_text().splitlines(), 1) if old in line]
-        if len(found) != 1:
-            raise ValueError(f"{path}: expected one line with {old!r}, found {len(found)}")
-        return cls(path, found[0][0], found[0][1].replace(old, new, 1))
+        if not found:
+            raise ValueError(f"{path}: expected a line with {old!r}")
+        number, line = min(found, key=lambda each: abs(each[0] - near))
+        return cls(path, number, line.replace(old, new, 1))
+
+    @property
+    def package(self) -> str:
+        """The folder of impl/ that has the file."""
+        return self.path.split("/")[1]
 
     @property
     def statement(self) -> int:
@@ -48,6 +56,12 @@ class Mutation(NamedTuple):
     def __str__(self) -> str:
         old = (ROOT / self.path).read_text().splitlines()[self.line - 1]
         return f"{self.path}:{self.line}\n    - {old.strip()}\n    + {self.text.strip()}"
+
+
+def listed(file: Path) -> list[Mutation]:
+    """Return the mutations of a table with tabs and a header, which has the columns file, line, old and new."""
+    rows = csv.DictReader(file.read_text().splitlines(), delimiter="\t", quoting=csv.QUOTE_NONE)
+    return [Mutation.of(row["file"], row["old"], row["new"], int(row["line"])) for row in rows]
 
 
 def generated(path: str) -> Iterator[Mutation]:
@@ -96,6 +110,7 @@ def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
     codes: dict[tuple[str, int], list[CodeType]] = {}
     for code in _nested(compile("\n".join(lines), file, "exec", dont_inherit=True)):
         codes.setdefault((code.co_qualname, code.co_firstlineno), []).append(code)
+    gc.unfreeze()  # get_referrers omits frozen objects, so no function would be mutated
     functions = [found for found in gc.get_referrers(vars(module)) if isinstance(found, FunctionType)]
     replaced = [(function, function.__code__) for function in functions if function.__code__.co_filename == file]
     for function, old in replaced:
@@ -103,6 +118,8 @@ def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
         new, *others = codes.get((old.co_qualname, old.co_firstlineno), [old])
         if not others and new.co_freevars == old.co_freevars:
             function.__code__ = new
+    if all(function.__code__ == old for function, old in replaced):
+        raise ValueError(f"{mutation.path}:{mutation.line}: the mutation changes no function")
     return replaced
 
 

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from benchmarks.mutants.coverage import Covered
 from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.run.collector import collecting_seldom
 
 SLOWER, GRACE_S = 3, 1
 """A check is given up when it takes so many times as long as without the mutation, and so much more."""
@@ -81,8 +82,13 @@ def _in_child(parent: Connection, folder: str, mutation: Mutation, chosen: Chose
 
     tempfile.tempdir = folder  # for counterexamples
     signal.signal(signal.SIGPROF, give_up)
-    apply(mutation)
-    parent.send(_first_finding(chosen, seconds))
+    try:
+        apply(mutation)
+    except ValueError as error:
+        parent.send(Outcome(Fate.UNDECIDED, str(error)))
+    else:
+        with collecting_seldom():  # as `verify` does
+            parent.send(_first_finding(chosen, seconds))
 
 
 def _first_finding(chosen: Chosen, seconds: float) -> Outcome:
