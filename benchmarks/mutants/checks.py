@@ -38,8 +38,8 @@ def checks() -> Mapping[str, Callable[[], str]]:
 
 
 def warm_up() -> None:
-    """Load the compiled search, so that no mutant has to: its time would run out. The second needs more of it."""
-    for name in ("register", "raft-read-alone"):
+    """Load the compiled search and the modules of a cluster, so that no mutant has to: its time would run out."""
+    for name in ("register", "raft-read-alone", "scripted-limits"):
         explore(name, (), Limits())
 
 
