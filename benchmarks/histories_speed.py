@@ -42,8 +42,9 @@ def histories(folder: Path) -> Iterator[tuple[str, History, Model]]:
         text = path.read_text()
         read = logged_entries if path.suffix == ".log" else edn_entries
         if text:
-            history = operations_of(str(path), read(str(path), text))
-            yield path.name, history, model_of(str(path), history)
+            entries = list(read(str(path), text))
+            history = operations_of(str(path), entries)
+            yield path.name, history, model_of(str(path), history, entries)
 
 
 def judge(model: Model, history: History) -> None:

@@ -124,4 +124,8 @@ def shown(value: Any) -> str:
     """A value as the formats of histories write it."""
     if type(value) is str:
         return json.dumps(value, ensure_ascii=False)
+    if type(value) is tuple:
+        return f"[{' '.join(map(shown, value))}]"
+    if isinstance(value, str):  # a keyword or a symbol, whose own class knows how it is written
+        return repr(value)
     return "nil" if value is None else str(value).lower() if isinstance(value, bool) else str(value)

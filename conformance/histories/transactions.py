@@ -39,5 +39,4 @@ class Transactions(Model):
         return all(isinstance(each, tuple) and len(each) == 3 and each[0] in ("r", "w", "append") for each in sum(both, ()))
 
     def describe(self, request: Any, answer: Any) -> str:
-        operations = request[1:] if answer is UNKNOWN else answer
-        return f"[{' '.join(f'{function} {shown(key)} {shown(value)}' for function, key, value in operations)}]"
+        return shown(request[1:] if answer is UNKNOWN else answer)

@@ -11,7 +11,7 @@ from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.format import Judged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.jepsen.entries import Entry, edn_entries, model_of, operations_of, text_of
 from kubeproof.conformance.systems.jepsen.json_entries import json_entries
 from kubeproof.conformance.systems.jepsen.store import histories_in
@@ -33,9 +33,9 @@ def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
     if not history:
         raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
     if model is None:
-        model = model_of(path, history)
+        model = model_of(path, history, found)
     elif not is_custom and (wrong := next((each for each in history if not model.takes(each.request, each.answer)), None)):
-        raise InvalidInput(path, wrong.line, f"expected an operation of the model, got {shortened(str(wrong.request))}")
+        raise InvalidInput(path, wrong.line, f"expected an operation of the model, got {found[int(wrong.call)]}")
     result = judged(path, model, history, limits)
     if model is not MODELS["transactions"] or not result.properties:
         return result

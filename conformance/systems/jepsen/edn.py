@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.histories.model import shown
+
 MOST_NESTED = 100
 
 _TOKEN = re.compile(
@@ -36,11 +38,17 @@ class Symbol(str):
 
     __slots__ = ()
 
+    def __repr__(self) -> str:
+        return str(self)
+
 
 class Set(tuple[Any, ...]):
     """A set, in the order in which it is written."""
 
     __slots__ = ()
+
+    def __repr__(self) -> str:
+        return f"#{{{' '.join(map(shown, self))}}}"
 
 
 class Map(dict[Any, Any]):
@@ -48,6 +56,9 @@ class Map(dict[Any, Any]):
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(frozenset(self.items()))
+
+    def __repr__(self) -> str:
+        return f"{{{', '.join(f'{shown(key)} {shown(value)}' for key, value in self.items())}}}"
 
 
 class NotEdn(Exception):

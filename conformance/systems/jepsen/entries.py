@@ -33,6 +33,9 @@ class Entry(NamedTuple):
     value: Any
     version: int | None = None
 
+    def __str__(self) -> str:
+        return shortened(f":{self.function} {shown(self.value)}")
+
 
 # ---- Jepsen's own log: process, type, function and value, separated by tabs
 
@@ -75,7 +78,7 @@ def entries_of(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Itera
             line += text.count("\n", passed, at)
             passed = at
             if not isinstance(value, Map):
-                raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(str(value))}")
+                raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(shown(value))}")
             entry = _entry(path, line, value)
             if entry is not None:
                 yield entry
@@ -99,7 +102,7 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
     ):
         if not is_right:
             expected = {"process": "a number", "type": "one of :invoke, :ok, :fail, :info", "f": "a keyword"}[name]
-            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(repr(seen))}")
+            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(shown(seen))}")
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)
@@ -115,7 +118,8 @@ def _is_transaction(value: Any) -> bool:
 def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False, has_versions: bool = False) -> list[Operation]:
     """The operations of all processes. Those that failed have not happened, and are omitted.
 
-    A custom model gets Python's own values, and decides itself what the value of a completion means.
+    `call` and `end` are positions in `entries`. A custom model gets Python's own values, and decides itself what the value of a
+    completion means.
     """
     found: list[Operation] = []
     pending: dict[int, tuple[Entry, int]] = {}
@@ -216,7 +220,7 @@ def _key_and_value(path: str, entry: Entry, is_keyed: bool) -> tuple[tuple[Any, 
     if not is_keyed:
         return (), entry.value
     if not is_pair(entry.value):
-        raise InvalidInput(path, entry.line, f":value: expected a key and a value, got {shortened(str(entry.value))}")
+        raise InvalidInput(path, entry.line, f":value: expected a key and a value, got {shortened(shown(entry.value))}")
     return (entry.value[0],), entry.value[1]
 
 
@@ -226,13 +230,13 @@ def _operation(path: str, entry: Entry, is_keyed: bool, called: int, answer: Any
     return Operation(entry.process, (entry.function, *key, *arguments), answer, called, end, entry.line)
 
 
-def model_of(path: str, history: History) -> Model:
+def model_of(path: str, history: History, entries: Sequence[Entry]) -> Model:
     """The model that takes the history's operations. Raises InvalidInput, with the first that none takes, if there is none."""
     model = model_for(history)
     if model is None:
         wrong = next((each for each in history if model_for([each]) is None), history[-1])
         known = ", ".join(MODELS)
-        problem = f"expected operations of one of the models {known}, got {shortened(str(wrong.request))}; --model names another"
+        problem = f"expected operations of one of the models {known}, got {entries[int(wrong.call)]}; --model names another"
         raise InvalidInput(path, wrong.line, problem)
     return model
 

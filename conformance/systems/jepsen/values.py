@@ -22,9 +22,7 @@ class Literal:
 def exact(value: Any) -> Any:
     """The value with a Literal for each part that Python would confuse with another."""
     match value:
-        case Keyword():
-            return Literal(repr(value))
-        case bool() | float() | Symbol():
+        case bool() | float() | Keyword() | Symbol():
             return Literal(shown(value))
         case Set():
             return Literal(f"#{{{' '.join(sorted(shown(exact(each)) for each in value))}}}")

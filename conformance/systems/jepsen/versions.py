@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import Entry, is_pair
 
 
@@ -42,7 +42,6 @@ def _with_version(path: str, entry: Entry, has_keys: bool) -> Entry:
         return entry._replace(value=keyed)
     if not is_pair(keyed) or not _has_version(entry.function, keyed[1]):
         shape = "[key [version value]]" if has_keys else "[version value]"
-        got = shortened(f":{entry.function} {entry.value}")
-        raise InvalidInput(path, entry.line, f":value: expected {shape} of a read, write or cas, got {got}")
+        raise InvalidInput(path, entry.line, f":value: expected {shape} of a read, write or cas, got {entry}")
     key, (version, value) = keyed
     return entry._replace(value=(key, value), version=version)

@@ -98,3 +98,19 @@ def test_a_store_is_as_bad_as_its_worst_test(tmp_path: Path) -> None:
     assert (result.verdict, result.message.endswith("in lock/2/history.edn")) == ("violated", True)
     assert check_file(str(tmp_path / "latest"), None, Limits()).verdict == "holds"
     assert check_file(str(tmp_path / "latest"), None, Limits(), model=MODELS["register"]).verdict == "invalid"
+
+
+@pytest.mark.parametrize(
+    ("text", "quoted"),
+    [
+        (TXN.format("[5 6]"), "[[:append 1 5] [:r 1 [5 6]]] by process 0"),
+        (entries(("txn", "[[:r :x nil]]", "ok", '[[:r :x ["a" true]]]')), '[[:r :x ["a" true]]] by process 0'),
+        (entries(("txn", "[[:w 1 2]]", "ok", "[[:w 1 3]]")), "of :txn [[:w 1 2]] (line 1), got [[:w 1 3]]"),
+        (entries(ACQUIRE, ("txn", "[[:add 1 #{2 b}]]", "info", "nil")), "got :txn [[:add 1 #{2 b}]];"),
+        (entries(("read", "nil", "ok", "{:a [1 nil], :b 2}")), "read() -> {:a [1 nil], :b 2} by process 0"),
+        (entries(("read", "[0 nil]", "ok", "[0 :a 1]")), "got [0 :a 1]"),
+        (entries(ACQUIRE) + '{:process [1 "a"], :type :ok, :f :read}', 'expected a number, got [1 "a"]'),
+    ],
+)
+def test_messages_quote_values_as_the_history_has_them(tmp_path: Path, text: str, quoted: str) -> None:
+    assert quoted in checked(tmp_path, text).message
