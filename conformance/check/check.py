@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from kubeproof.conformance.catalogue import formats
+from kubeproof.conformance.check.skipped import skipped_in
 from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
@@ -65,7 +66,7 @@ def check_file(
             folder = _recognise_folder(path, format_)
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            return folder.name, partial(folder.judge, Path(path), limits, **_keywords(path, folder, invariants))
+            return folder.name, partial(_judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants))
         row, first, blocks = _recognise(path, format_, limits)
         keywords = _keywords(path, row, invariants)
         if rules is not None:
@@ -76,6 +77,11 @@ def check_file(
         return row.name, lambda: _opened(row, path, first, blocks, limits)
 
     return _check(path, format_, recognised, limits, all_violations=all_violations)
+
+
+def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> Judged:
+    judged = row.judge(folder, limits, **keywords)
+    return judged._replace(details={**judged.details, "skipped_files": skipped_in(folder, judged.files)})
 
 
 def _keywords(path: str, row: AnyFormat, invariants: Sequence[object]) -> dict[str, Any]:

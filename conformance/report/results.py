@@ -17,6 +17,8 @@ Lines = Callable[[Result], list[str]]
 """Formats a result for people."""
 
 
+SKIPPED_MAX = 10
+"""The line about skipped files names at most so many."""
 _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
 
 # Integers in the details of a result that are not amounts.
@@ -51,6 +53,9 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         lines += [f"          replay: {printable(str(command))}"] if result.verdict is Verdict.VIOLATED else []
     if diff := result.details.get("diff"):
         lines += [f"          {printable(line)}" for line in str(diff).splitlines()]
+    if skipped := cast(Sequence[str], result.details.get("skipped_files")):
+        more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
+        lines.append(f"          skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
     return lines
 
 

@@ -111,7 +111,8 @@ class Judged(NamedTuple):
     """The verdicts on a recording that is judged as a whole: one for each property, and the violations, the main one first.
 
     `not_judged` has the other properties, each with what the recording lacks. `remark` is what people should know, such as the
-    limit that was reached where a property is `unknown`. `details` are added to those of the result.
+    limit that was reached where a property is `unknown`. `details` are added to those of the result. Of a folder,
+    `files` are those that the format has recognised: the result names all others as skipped.
     """
 
     events: int
@@ -121,6 +122,7 @@ class Judged(NamedTuple):
     remark: str = ""
     details: Mapping[str, object] = {}
     not_judged: Mapping[str, str] = {}
+    files: Sequence[str] = ()
 
 
 class WholeFormat(NamedTuple):

@@ -20,10 +20,11 @@ def _is_report(folder: Path) -> bool:
 def _judge_report(folder: Path, limits: Limits) -> Judged:
     from kubeproof.conformance.systems.etcd.histories.judge import judge
     from kubeproof.conformance.systems.etcd.histories.long import judge_long
-    from kubeproof.conformance.systems.etcd.histories.report import read_report
+    from kubeproof.conformance.systems.etcd.histories.report import read_report, report_files
 
     with without_collector():
-        return judge_long(folder, limits) or judge(read_report(folder, limits), limits)
+        judged = judge_long(folder, limits) or judge(read_report(folder, limits), limits)
+    return judged._replace(files=[*map(str, report_files(folder))])
 
 
 def _judge_run(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:

@@ -46,7 +46,7 @@ def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
 def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
     """Judge each history of a folder. The result is that of the first violated one, or else of the first that is left open."""
     results: dict[Path, Judged] = {}
-    for path in histories_in(folder):
+    for path in (histories := histories_in(folder)):
         read = json_entries if ".json" in path.suffixes else edn_entries
         entries = read(str(path), text_of(str(path), read_blocks(str(path), limits)))
         results[path] = judge_entries(str(path), entries, model, limits)
@@ -58,7 +58,8 @@ def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
         remarks = [f"checked {checked}", *dict.fromkeys(each.remark for each in results.values())]
     else:
         remarks = [f"in {path.relative_to(folder)}", worst.remark]
-    return worst._replace(events=sum(each.events for each in results.values()), remark="; ".join(filter(None, remarks)))
+    events = sum(each.events for each in results.values())
+    return worst._replace(events=events, remark="; ".join(filter(None, remarks)), files=[*map(str, histories)])
 
 
 def _holds(result: Judged) -> bool:

@@ -40,6 +40,12 @@ def files_of(folder: Path, name: str) -> list[Path]:
     return sorted(path for path in paths if path.is_file())
 
 
+def report_files(folder: Path) -> list[Path]:
+    """Return the files that `read_report` knows, whether or not they all exist."""
+    clients = [path for name in ("operations.json", "serializable.json", "watch.json") for path in files_of(folder, name)]
+    return [*clients, *_log_files(folder), folder / "traffic.json"]
+
+
 def read_report(folder: Path, limits: Limits) -> Recording:
     """Read a folder. Raises InvalidInput."""
     places = _Places()
@@ -72,7 +78,12 @@ def read_report(folder: Path, limits: Limits) -> Recording:
 
 def has_log(folder: Path) -> bool:
     """Whether a report has the requests in the order of the log."""
-    return _saved_log(folder) is not None or any(folder.glob("server-*/member/wal/*.wal*"))
+    return bool(_log_files(folder))
+
+
+def _log_files(folder: Path) -> list[Path]:
+    saved = _saved_log(folder)
+    return [saved] if saved else [*folder.glob("server-*/member/wal/*.wal*")]
 
 
 def _saved_log(folder: Path) -> Path | None:

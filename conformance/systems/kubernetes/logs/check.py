@@ -39,7 +39,8 @@ def judge_recordings(recordings: Iterable[Recording], limits: Limits, invariants
         judge.end()
     except Malformed as error:
         raise InvalidInput(*files.place(error.place), str(error)) from error
-    return with_invariants(judged(judge, files, components), judge, files, [each.name for each in invariants])
+    result = with_invariants(judged(judge, files, components), judge, files, [each.name for each in invariants])
+    return result._replace(files=[*(each.path for each in sources), *components.paths])
 
 
 def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:

@@ -73,6 +73,8 @@ class ComponentLogs:
 
     def __init__(self) -> None:
         self.count = self.undated = 0
+        self.paths: set[str] = set()
+        """The files that have a message about leaders."""
         self._logs: dict[tuple[str, str], Log] = {}
 
     def read(self, path: str, line: int, block: bytes) -> None:
@@ -87,6 +89,7 @@ class ComponentLogs:
         found = matched(message.text)
         if found is None:
             return
+        self.paths.add(path)
         if message.time is None:
             self.undated += 1
             return

@@ -169,6 +169,11 @@ def test_a_write_without_answer_may_have_happened(tmp_path: Path) -> None:
     assert "no request can have made revision 4" in result.message
 
 
+def test_other_files_are_named(tmp_path: Path) -> None:
+    (tmp_path / "history.html").touch()
+    assert judged(tmp_path, [txn(10, 2, put(A))], {"Request": {"Key": ""}}).details["skipped_files"] == ["history.html"]
+
+
 def test_an_explanation_has_only_what_excludes_the_answer(tmp_path: Path) -> None:
     """A write is lost. What was done to other keys has nothing to do with it, nor what was done to this one before."""
     first, again = txn(1, 2, put(A)), txn(10, 3, put(A))
