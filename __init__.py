@@ -76,7 +76,6 @@ MOVED = {
     "conformance.verdict": "conformance.run.verdict",
     "conformance.trace": "conformance.check",
     "conformance.trace.run": "conformance.run.run",
-    "conformance.trace.schema": "conformance.systems.raft.trace.schema",
     "conformance.trace.raft": "conformance.systems.raft.trace",
     "conformance.trace.raft_events": "conformance.systems.raft.trace.raft_events",
     "conformance.trace.etcd_raft": "conformance.systems.raft.trace.etcd_raft",
@@ -84,7 +83,6 @@ MOVED = {
     "conformance.interaction": "conformance.systems.raft.interaction",
     "conformance.simulation": "conformance.systems.raft.simulation",
     "conformance.simulation.scenarios": "conformance.systems.raft.simulation.schedules",
-    "conformance.simulation.record_traces": "conformance.cli.record_traces",
     "conformance.bindings": "conformance.systems",
     "conformance.bindings.backup": "conformance.systems.backup.model",
     "conformance.bindings.election": "conformance.systems.election.model",
@@ -145,6 +143,14 @@ MOVED = {
     "conformance.record.etcd.beside": "conformance.record.etcd.differential",
     "conformance.systems.control_plane.flat": "conformance.systems.kubernetes.model.normalization",
     "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
+    # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
+    "conformance.proofs.pages": "conformance.proofs.describe",
+    "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",
+    "conformance.simulation.record_traces": "conformance.systems.raft.simulation.demonstrate",
+    "conformance.simulation.tables": "conformance.systems.raft.simulation.options",
+    "conformance.systems.raft.simulation.tables": "conformance.systems.raft.simulation.options",
+    "conformance.trace.schema": "conformance.systems.raft.trace.raft_events",
+    "conformance.systems.raft.trace.schema": "conformance.systems.raft.trace.raft_events",
 }
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
 

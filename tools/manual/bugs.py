@@ -8,9 +8,9 @@ from kubeproof.conformance.catalogue import known_bugs
 from kubeproof.conformance.systems.etcd.simulation import bugs as etcd
 from kubeproof.conformance.systems.kubernetes.simulation import bugs as cluster
 from kubeproof.conformance.systems.raft.simulation import registry as raft
-from kubeproof.conformance.systems.raft.simulation.tables import as_typed
 from kubeproof.impl.bugs import Bug
 from tools.manual.markdown import code, table
+from tools.manual.raft import as_typed
 from tools.manual.scenarios import all_scenarios
 
 

@@ -7,14 +7,13 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
-from kubeproof.conformance.proofs import pages as specifications
-from kubeproof.conformance.systems.raft.simulation import tables as raft
+from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES as OF_LOGS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, scenarios
+from tools.manual import bugs, commands, raft, scenarios, specifications
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -37,6 +36,11 @@ def _gap(gap: Gap) -> tuple[str, str, str]:
 
 
 TABLES: dict[str, dict[str, Callable[[], str]]] = {
+    "checking-kubernetes.md": {
+        "properties": partial(
+            table, ("property", "what it says", "what it needs"), [(code(each.id), each.sentence, each.needs) for each in OF_LOGS]
+        )
+    },
     "checking-traces.md": {"properties": lambda: table(("property", "what it says", "source"), raft.properties())},
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
     "reference/bugs.md": {"bugs": bugs.all_bugs},

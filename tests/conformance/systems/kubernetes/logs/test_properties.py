@@ -290,12 +290,6 @@ def test_the_clock_of_a_leader_is_ahead(tmp_path: Path, lost: str, pauses: int, 
     assert (result.verdict, result.property) == (verdict, None if verdict is Verdict.HOLDS else "lease_takeover_after_expiry")
 
 
-def test_the_page_lists_every_property() -> None:
-    page = (Path(__file__).parents[5] / "docs/checking-kubernetes.md").read_text()
-    table = page.partition("<!-- table: properties -->")[2].partition("<!-- end -->")[0]
-    assert table.splitlines()[3:] == [f"| `{each.id}` | {each.sentence} | {each.needs} |" for each in PROPERTIES]
-
-
 @pytest.mark.parametrize(("silent_s", "verdict"), [(100, Verdict.HOLDS), (0, Verdict.VIOLATED)])
 def test_a_node_is_back_before_it_gets_the_taint(tmp_path: Path, silent_s: int, verdict: Verdict) -> None:
     """It was given up while it was silent, or while it renewed its Lease."""

@@ -13,8 +13,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.facts import logs
-from kubeproof.conformance.systems.raft.trace.schema import STORED_FACTS, facts_schema, formatted
 from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text, without
+from tools.schemas import STORED_FACTS, facts_schema, formatted
 
 VOTERS = [1, 2, 3]
 A, B = {"term": 1, "data": "a"}, {"term": 1, "data": "b"}
@@ -296,7 +296,7 @@ def test_what_a_log_still_has_is_not_forgotten(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_the_stored_schema_describes_the_facts() -> None:
-    assert STORED_FACTS.read_bytes() == formatted(facts_schema), "store formatted(facts_schema) as facts-v1.schema.json"
+    assert STORED_FACTS.read_bytes() == formatted(facts_schema), "run python -m tools.schemas"
     validator = jsonschema.Draft202012Validator(facts_schema())
     assert all(validator.is_valid(json.loads(text([each]))) for each in (ORDERED, *SECOND, *ACKNOWLEDGEMENT))
     assert not any(map(validator.is_valid, (say(1, "apend"), say(1, "term"), {"fact": "crash"})))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.cli.record_traces import MANIFEST, record
+from tools.traces import MANIFEST, record
 
 SHIPPED = Path(__file__).parents[5] / "traces"
 

@@ -10,8 +10,8 @@ from jsonschema import Draft202012Validator
 from msgspec import json
 
 from kubeproof.conformance.systems.raft.simulation import simulate
-from kubeproof.conformance.systems.raft.trace.schema import STORED, formatted, run_schema
 from tests.conformance.systems.raft.trace.samples import HEADER, START
+from tools.schemas import STORED, formatted, run_schema
 
 SCHEMA: dict[str, Any] = json.decode(STORED.read_bytes())
 LINE = Draft202012Validator(SCHEMA)
@@ -20,7 +20,7 @@ RAFT_EVENT = Draft202012Validator({"$ref": "#/$defs/RaftEvent", "$defs": SCHEMA[
 
 def test_the_stored_schema_is_current() -> None:
     # Versions of msgspec write the keys in different orders.
-    assert json.decode(formatted()) == SCHEMA, "store conformance.systems.raft.trace.schema.formatted() as run-v1.schema.json"
+    assert json.decode(formatted()) == SCHEMA, "run python -m tools.schemas"
 
 
 def test_it_is_a_schema() -> None:

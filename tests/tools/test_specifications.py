@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.proofs.pages import FOLDER, index, page, pages
 from kubeproof.models.logic import Element, Formula, Specification, forall
 from kubeproof.models.logic.obligations import all_names
 from tests.models.lock import build
+from tools.manual.specifications import FOLDER, index, page, pages
 
 pytestmark = pytest.mark.fast
 

@@ -1,9 +1,9 @@
-"""The JSON Schemas of the Run and of facts, made from the types that read them. The files beside this one are the results."""
+"""Regenerates the JSON Schemas of the Run and of facts from the types that read them: `python -m tools.schemas`."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from importlib.resources import files
+from pathlib import Path
 from typing import Any
 
 from msgspec import json
@@ -12,8 +12,9 @@ from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.raft.facts import lines as facts
 from kubeproof.conformance.systems.raft.trace import raft_events
 
-STORED = files("kubeproof.conformance.systems.raft.trace") / "run-v1.schema.json"
-STORED_FACTS = files("kubeproof.conformance.systems.raft.trace") / "facts-v1.schema.json"
+FOLDER = Path(__file__).parents[1] / "conformance/systems/raft/trace"
+STORED = FOLDER / "run-v1.schema.json"
+STORED_FACTS = FOLDER / "facts-v1.schema.json"
 _DIALECT = "https://json-schema.org/draft/2020-12/schema"
 _REF = "#/$defs/{name}"
 
@@ -40,3 +41,8 @@ def facts_schema() -> dict[str, Any]:
 def formatted(schema: Callable[[], dict[str, Any]] = run_schema) -> bytes:
     """A schema as it is stored."""
     return json.format(json.encode(schema(), order="deterministic"), indent=2) + b"\n"
+
+
+if __name__ == "__main__":
+    STORED.write_bytes(formatted(run_schema))
+    STORED_FACTS.write_bytes(formatted(facts_schema))

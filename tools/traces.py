@@ -1,4 +1,4 @@
-"""Regenerates traces/ byte for byte: `python -m kubeproof.conformance.cli.record_traces`."""
+"""Regenerates traces/ byte for byte: `python -m tools.traces`."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.simulation.simulate import simulate
+from tools.manual.raft import as_typed
 
 MANIFEST = "manifest.json"
-FOLDER = Path(__file__).parents[2] / "traces"
+FOLDER = Path(__file__).parents[1] / "traces"
 
 # Name of the file -> what to simulate.
 GOOD: dict[str, dict[str, Any]] = {
@@ -97,8 +98,7 @@ def _command(arguments: Mapping[str, Any]) -> str:
     if "faults" in arguments:
         words.append(f"--faults {','.join(arguments['faults'])}")
     for name, value in arguments.get("options", {}).items():
-        shown = "-".join(map(str, value)) if isinstance(value, tuple) else str(value).lower()
-        words.append(f"--option {name}={shown}")
+        words.append(f"--option {name}={as_typed(value)}")
     return " ".join(words)
 
 
