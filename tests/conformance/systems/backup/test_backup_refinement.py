@@ -1,19 +1,11 @@
-"""Explored steps of backups are steps of models/backup.py; steps of wrong restores, and planted ones, are not."""
+"""Planted steps of backups are no steps of models/backup.py. ../test_store_refinements.py checks the explored ones."""
 
 from __future__ import annotations
 
-from collections import Counter
-from contextlib import suppress
-from functools import cache
-
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.system import Event, Model, Step, Transition
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed, ghost_guards
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.explore.system import Event, Step
+from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster
 from kubeproof.conformance.systems.backup.model.system import (
@@ -27,67 +19,11 @@ from kubeproof.conformance.systems.backup.model.system import (
     WRITE,
     BackupSystem,
 )
-from kubeproof.conformance.systems.backup.refinement import BACKUP, Map, world
+from kubeproof.conformance.systems.backup.refinement import Map, world
 from kubeproof.conformance.systems.store.model.menu import KEYS
 from kubeproof.impl.store.requests import CompactionRequest, PutRequest
 from kubeproof.models import backup as spec
 from kubeproof.models.logic.formulas import Symbol
-
-
-def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("backup-")]
-
-
-TOO_SMALL = "restore.bump_exceeds_lost"
-REFUSED = {name: "compact_revision" if name == "backup-not-marked" else TOO_SMALL for name in named("bugs")}
-"""What each bug makes impossible: the guard of an action, or what the step makes something else of."""
-
-
-@cache
-def taken(name: str) -> tuple[Model, tuple[Transition, ...]]:
-    """The model of a scenario, and the steps that its exploration takes until something is broken."""
-    model = load(name).model()
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
-
-
-@cache
-def judged(name: str) -> Refinement:
-    return refine(BACKUP, *taken(name))
-
-
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", named("quick"))
-def test_every_step_is_one_of_the_specification(name: str) -> None:
-    assert judged(name).refused == []
-    assert judged(name).judged > 1000
-
-
-def test_every_action_is_used() -> None:
-    used: Counter[str] = sum((judged(name).actions for name in named("quick")), Counter())
-    assert set(used) == set(spec.backup.actions)
-
-
-def test_what_the_map_does_not_speak_of_is_told() -> None:
-    assert BACKUP.leaves_out(load("two-phase-commit").model()) == ["other systems than backup"]
-    assert not any(BACKUP.leaves_out(load(name).model()) for name in (*named("quick"), *named("full")))
-
-
-def test_no_guard_asks_for_history() -> None:
-    assert not any(map(ghost_guards, spec.backup.actions.values()))
-
-
-@pytest.mark.parametrize("name", named("bugs"))
-def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
-    bug = load(name).bug
-    assert bug is not None
-    assert bug.refused_by == {"backup": REFUSED[name]}
-    assert {each.why.reason for each in judged(name).refused} == {REFUSED[name]}
-
-
-# ---- planted steps
 
 MODEL = backup.model(writes=4, bump=4)
 KEY, OTHER = KEYS[0], PutRequest(KEYS[0], b"2")

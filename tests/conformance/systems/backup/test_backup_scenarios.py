@@ -9,14 +9,13 @@ import pytest
 
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model import labels
 
-NAMES = {group: [path.stem for path in shipped(group) if path.stem.startswith("backup-")] for group in (FULL, BUGS)}
+WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("backup-")]
 
 
 def broken_by(**settings: Any) -> str | None:
@@ -57,15 +56,7 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> Non
 
 
 def test_all_bugs_are_looked_at() -> None:
-    assert len(NAMES[BUGS]) == 7
-
-
-@pytest.mark.parametrize("name", NAMES[FULL])
-def test_big_scenarios_can_be_made(name: str) -> None:
-    scenario = load(name)
-    assert scenario.pinned()
-    model = scenario.model()
-    assert list(successors(model, first_state(model)))
+    assert len(WITH_BUGS) == 7
 
 
 def test_every_label_is_borne_somewhere_and_told() -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence, Set
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from functools import cache
@@ -14,11 +13,9 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import ghost_guards
 from kubeproof.conformance.refinement.locality import Locality
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import load, shipped
@@ -30,6 +27,7 @@ from kubeproof.models import election as spec
 from kubeproof.models.logic.evaluator import after, enabled
 from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.structures import Structure
+from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 
 RELEASES_FIRST = ("election-timing-safe-release", "election-timing-release-no-lease-is-long-enough", "election-release-first")
@@ -114,11 +112,7 @@ UNTIMED = ELECTION._replace(
 @cache
 def taken(name: str) -> tuple[Model, tuple[Transition, ...]]:
     """The model of a scenario, and the local steps that its exploration takes until something is broken."""
-    model = load(*SIZES.get(name, (name, ()))).model()
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
+    return explored(load(*SIZES.get(name, (name, ()))).model())
 
 
 @cache

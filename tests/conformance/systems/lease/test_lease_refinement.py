@@ -1,23 +1,18 @@
-"""Explored local steps of leases are steps of models/lease.py; steps of wrong servers, and planted ones, are not."""
+"""Planted steps of leases are no steps of models/lease.py. ../test_store_refinements.py checks the explored ones."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Transition
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed, ghost_guards
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.refine import refine
 from kubeproof.conformance.systems.lease import model as lease
 from kubeproof.conformance.systems.lease.model import LeaseSystem
 from kubeproof.conformance.systems.lease.model.client import KEEP_ALIVE, Client
@@ -34,58 +29,7 @@ from kubeproof.impl.store.requests import (
 )
 from kubeproof.models import lease as spec
 from kubeproof.models.logic.formulas import Symbol
-
-
-def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("lease-")]
-
-
-REFUSED = {
-    "lease-checkpoint-not-cleared": "ensure_leadership.checkpoint_is_cleared",
-    "lease-checkpointed-while-renewed": "renew.no_checkpoint_meanwhile",
-    "lease-expired-renewed": "renew.not_expired",
-    "lease-fast-keep-alive": "renew.applied_revocations",
-    "lease-granted-not-found": "answer_not_found.applied_grants",
-    "lease-renewed-after-revoke": "ensure_leadership.quorum_confirms",
-    "lease-revocation-forwarded": "revoke_expired.proposed_in_own_term",
-    "lease-stale-leader-renews": "ensure_leadership.quorum_confirms",
-    "lease-stale-leader-revokes": "propose_expired.leadership_is_ensured",
-}
-"""The guard that each bug does not meet."""
-
-HARMLESS = {"lease-lock-no-fencing": "leases are as they should be: that their clients have stopped is promised nowhere"}
-"""Bugs of which each step is allowed, with the reason."""
-
-
-@cache
-def taken(name: str) -> tuple[Model, tuple[Transition, ...]]:
-    """The model of a scenario, and the local steps that its exploration takes until something is broken."""
-    return explored(load(name).model())
-
-
-def explored(model: Model) -> tuple[Model, tuple[Transition, ...]]:
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
-
-
-@cache
-def judged(name: str) -> Refinement:
-    return refine(LEASE, *taken(name))
-
-
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", named("quick"))
-def test_every_local_step_is_one_of_the_specification(name: str) -> None:
-    assert judged(name).refused == []
-    assert judged(name).judged > 300
-
-
-def test_every_action_is_used() -> None:
-    enough = ("lease-checkpoint", "lease-lock", "lease-restart", "lease-revoke")
-    used: Counter[str] = sum((judged(name).actions for name in enough), Counter())
-    assert set(used) == set(BY_COMPONENT.actions)
+from tests.conformance.refinement.steps import explored
 
 
 def test_the_parts_of_time_are_all_of_it() -> None:
@@ -95,38 +39,12 @@ def test_the_parts_of_time_are_all_of_it() -> None:
     assert not spec.lease.actions["time_passes"].guards
 
 
-def test_what_the_map_does_not_speak_of_is_told() -> None:
-    assert LEASE.leaves_out(load("two-phase-commit").model()) == ["other systems than lease"]
-    assert not any(LEASE.leaves_out(load(name).model()) for name in (*named("quick"), *named("full")))
-
-
-def test_no_guard_asks_for_history() -> None:
-    assert not any(map(ghost_guards, spec.lease.actions.values()))
-
-
 def test_nothing_is_promised_where_clocks_are_too_fast() -> None:
     model = lease.model(clock_ratio=2)
     assert isinstance(model.system, LeaseSystem)
     slower = replace(model, system=replace(model.system, clock_ratio=1))
     with pytest.raises(InvalidInput, match="the axiom clocks of the specification lease does not hold"):
         refine(LEASE, slower, explored(lease.model(members=1, terms=1, ticks=1))[1])
-
-
-# ---- bugs
-
-
-def test_every_bug_is_refused_or_harmless() -> None:
-    assert sorted((*REFUSED, *HARMLESS)) == named("bugs")
-
-
-@pytest.mark.parametrize("name", named("bugs"))
-def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
-    bug = load(name).bug
-    assert bug is not None
-    expected = {"lease": REFUSED[name]} if name in REFUSED else {}
-    assert bug.refused_by == expected
-    assert set(expected.values()) <= {each.why.reason for each in judged(name).refused}
-    assert bool(expected) == bool(judged(name).refused)
 
 
 # ---- planted steps

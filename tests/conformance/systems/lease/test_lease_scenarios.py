@@ -10,24 +10,23 @@ import pytest
 
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
 from kubeproof.conformance.systems.election.model.labels import RESOURCE_LABELS
 from kubeproof.conformance.systems.lease import model as lease
 from kubeproof.conformance.systems.lease.model import labels
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS
 
-NAMES = {group: [path.stem for path in shipped(group) if path.stem.startswith("lease-")] for group in (QUICK, FULL, BUGS)}
+WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("lease-")]
 
 
 def test_scenarios_name_bugs_that_there_are() -> None:
-    assert {bug for name in NAMES[BUGS] for bug in load(name).bugs} <= set(KNOWN_BUGS)
-    assert len(NAMES[BUGS]) >= 10
+    assert {bug for name in WITH_BUGS for bug in load(name).bugs} <= set(KNOWN_BUGS)
+    assert len(WITH_BUGS) >= 10
 
 
-@pytest.mark.parametrize("name", NAMES[BUGS])
+@pytest.mark.parametrize("name", WITH_BUGS)
 def test_a_bug_breaks_its_property(name: str) -> None:
     scenario = load(name)
     broken, way = shortest(scenario.model(), Limits())
@@ -49,14 +48,6 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> Non
     """The last of these events, in this order; others may come between."""
     way = iter([action.name for action, _ in shortest(load(name).model(), Limits())[1]])
     assert all(each in way for each in last)
-
-
-@pytest.mark.parametrize("name", NAMES[FULL])
-def test_big_scenarios_can_be_made(name: str) -> None:
-    scenario = load(name)
-    assert scenario.pinned()
-    model = scenario.model()
-    assert list(successors(model, first_state(model)))
 
 
 def test_every_label_is_borne_somewhere_and_told() -> None:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Set
-from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
+from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import ghost_guards
 from kubeproof.conformance.refinement.locality import Locality
@@ -27,6 +26,7 @@ from kubeproof.impl.raft.types import Message as RaftMessage
 from kubeproof.models import raft as spec
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Relation, Symbol, ite
+from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample
 
@@ -97,11 +97,7 @@ HARMLESS = {
 @cache
 def taken(name: str) -> tuple[Model, tuple[Transition, ...]]:
     """The model of a scenario, and the local steps that its exploration takes until something is broken."""
-    model = model_of(name)
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
+    return explored(model_of(name))
 
 
 @cache

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Set
-from contextlib import suppress
 from fractions import Fraction
 from functools import cache
 from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import ghost_guards, without_ghosts
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
 from kubeproof.conformance.systems.raft.model.client import Ask, Client, Served
@@ -36,6 +33,7 @@ from kubeproof.models.logic.structures import Structure
 from kubeproof.models.logic.translation import Translator
 from kubeproof.models.logic.unbounded import Status, prove
 from kubeproof.models.raft import Index, Node, Term, raft
+from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 
 REFINING: dict[str, tuple[str, ...]] = {
@@ -71,14 +69,6 @@ HARMLESS = {
     "stale_leader_unanswered": "a leader that is not deposed answers only what a quorum confirms",
 }
 """Bugs about reads, or near them, that cost answers and nothing else."""
-
-
-def explored(model: Model) -> tuple[Model, tuple[Transition, ...]]:
-    """The model, and the local steps that its exploration takes until something is broken."""
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
 
 
 @cache

@@ -1,24 +1,17 @@
-"""Explored local steps of the store are steps of models/mvcc.py; steps of wrong stores, and planted ones, are not."""
+"""Planted steps of the store are no steps of models/mvcc.py. ../test_store_refinements.py checks the explored ones."""
 
 from __future__ import annotations
 
-from collections import Counter
-from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed, ghost_guards
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.explore.system import Event, Message, Step
+from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.systems.store import model as store
 from kubeproof.conformance.systems.store.model import menu
 from kubeproof.conformance.systems.store.model.member import COMMIT, CRASH, READ, REPLAY, TELL, Entry, Member, MemberComponent
-from kubeproof.conformance.systems.store.refinement import MVCC, Map, world
+from kubeproof.conformance.systems.store.refinement import Map, world
 from kubeproof.impl.store import KeyValue, Options, Server
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest, Request
 from kubeproof.models import mvcc as spec
@@ -27,85 +20,6 @@ from kubeproof.models.logic.formulas import Symbol
 A = menu.KEYS[0]
 PUT, DELETE = PutRequest(A, menu.VALUE), DeleteRangeRequest(A)
 
-
-def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("store-")]
-
-
-REFUSED = {
-    "store-compaction-forgotten": "restart.scheduled_compaction",
-    "store-consistent-index-apart": "stored_revision",
-    "store-lease-revoked-apart": "stored_record",
-    "store-lone-tombstone": "compact_remove_tombstone.before_compact_revision",
-    "store-ranges-dropped": "changed",
-    "store-second-change-compacted": "txn_put.once_in_transaction",
-    "store-two-changes": "txn_put.once_in_transaction",
-    "store-tombstone-compacted": "compact_remove_tombstone.before_compact_revision",
-}
-"""What each bug makes impossible: the guard of an action, or what the step makes something else of."""
-
-HARMLESS = {
-    "store-checkpoint-lost": "it is the leases of another specification, lease.py",
-    "store-put-cannot-be-applied": "a member that has died does nothing wrong any more",
-    "store-unknown-sort-target": "a member that has died does nothing wrong any more",
-}
-"""Bugs of which each step until something is broken is allowed, with the reason."""
-
-
-@cache
-def taken(name: str) -> tuple[Model, tuple[Transition, ...]]:
-    """The model of a scenario, and the local steps that its exploration takes until something is broken."""
-    model = load(name).model()
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
-
-
-@cache
-def judged(name: str) -> Refinement:
-    return refine(MVCC, *taken(name))
-
-
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", named("quick"))
-def test_every_local_step_is_one_of_the_specification(name: str) -> None:
-    assert judged(name).refused == []
-    assert judged(name).judged > 300
-
-
-def test_every_action_is_used() -> None:
-    used: Counter[str] = sum((judged(name).actions for name in ("store-crash-keys", "store-txn")), Counter())
-    assert set(used) == set(spec.mvcc.actions)
-
-
-def test_what_the_map_does_not_speak_of_is_told() -> None:
-    assert MVCC.leaves_out(load("two-phase-commit").model()) == ["other systems than store"]
-    assert not any(MVCC.leaves_out(load(name).model()) for name in (*named("quick"), *named("full")))
-
-
-def test_no_guard_asks_for_history() -> None:
-    assert not any(map(ghost_guards, spec.mvcc.actions.values()))
-
-
-# ---- bugs
-
-
-def test_every_bug_is_refused_or_harmless() -> None:
-    assert sorted((*REFUSED, *HARMLESS)) == named("bugs")
-
-
-@pytest.mark.parametrize("name", named("bugs"))
-def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
-    bug = load(name).bug
-    assert bug is not None
-    expected = {"mvcc": REFUSED[name]} if name in REFUSED else {}
-    assert bug.refused_by == expected
-    assert set(expected.values()) <= {each.why.reason for each in judged(name).refused}
-    assert bool(expected) == bool(judged(name).refused)
-
-
-# ---- planted steps
 
 MODEL = store.model(proposals=4, compactions=1, crashes=1)
 MEMBER = MemberComponent(Options(), 0, 1)

@@ -1,24 +1,18 @@
-"""Explored local steps of watches are steps of models/watch.py; steps of wrong hubs, and planted ones, are not."""
+"""Planted steps of watches are no steps of models/watch.py. ../test_store_refinements.py checks the explored ones."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
-from functools import cache
 from typing import Any
 
 import pytest
 
-from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
+from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.refinement.inductive import Disproved, hold_in_every_state
-from kubeproof.conformance.refinement.judge import Judge, NotAllowed, ghost_guards
+from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.refinement.maps import Reading
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.scenarios.refine import Refinement, refine
-from kubeproof.conformance.scenarios.scenario import load, shipped
+from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.store.model.member import Entry, Member
 from kubeproof.conformance.systems.watch import model as watch
 from kubeproof.conformance.systems.watch.model import WatchSystem, menu
@@ -31,65 +25,9 @@ from kubeproof.impl.store.watch_group import Batch, Group
 from kubeproof.impl.store.watch_state import Queued
 from kubeproof.models import watch as spec
 from kubeproof.models.logic.formulas import Symbol
+from tests.conformance.refinement.steps import explored
 
 PUT = menu.PUT
-
-
-def named(group: str) -> list[str]:
-    return [path.stem for path in shipped(group) if path.stem.startswith("watch-")]
-
-
-REFUSED = {
-    "watch-future-revision": "min_revision",
-    "watch-progress-not-synchronised": "send_progress.synced",
-    "watch-snapshot-missed": "synced",
-    "watch-starved": "sync_nothing.not_compacted",
-    "watch-told-twice": "min_revision",
-}
-"""What each bug makes impossible: the guard of an action, or what the step makes something else of."""
-
-HARMLESS = {
-    "watch-event-duplicated": "a response is a set of events, so none is in it twice",
-    "watch-future-progress": "the client has got everything up to there, as it wants nothing",
-    "watch-progress-silenced": "nothing says that progress is told",
-}
-"""Bugs of which each step until something is broken is allowed, with the reason."""
-
-
-def explored(name: str, settings: tuple[str, ...] = ()) -> tuple[Model, tuple[Transition, ...]]:
-    """The model of a scenario, and the local steps that its exploration takes until something is broken."""
-    model = load(name, settings).model()
-    exploration = Exploration(model, Limits())
-    with suppress(Broken):
-        exploration.run()
-    return model, tuple(exploration.taken_steps())
-
-
-@cache
-def judged(name: str) -> Refinement:
-    return refine(WATCH, *explored(name))
-
-
-@pytest.mark.slow  # `kubeproof verify` checks the same steps
-@pytest.mark.parametrize("name", named("quick"))
-def test_every_local_step_is_one_of_the_specification(name: str) -> None:
-    assert judged(name).refused == []
-    assert judged(name).judged > 200
-
-
-def test_every_action_is_used() -> None:
-    enough = ("watch-filters", "watch-future", "watch-progress", "watch-restart")
-    used: Counter[str] = sum((judged(name).actions for name in enough), Counter())
-    assert set(used) == set(spec.watch.actions)
-
-
-def test_what_the_map_does_not_speak_of_is_told() -> None:
-    assert WATCH.leaves_out(load("store-crash").model()) == ["other systems than watch"]
-    assert not any(WATCH.leaves_out(load(name).model()) for name in (*named("quick"), *named("full")))
-
-
-def test_no_guard_asks_for_history() -> None:
-    assert not any(map(ghost_guards, spec.watch.actions.values()))
 
 
 # ---- invariants, with all that was ever sent
@@ -106,7 +44,7 @@ def test_no_guard_asks_for_history() -> None:
 )
 def test_invariants_hold_in_every_state(name: str, settings: tuple[str, ...]) -> None:
     """Clients at different members show that no action of one looks at watches of the other."""
-    assert hold_in_every_state(WATCH, *explored(name, settings)).states > 150
+    assert hold_in_every_state(WATCH, *explored(load(name, settings).model())).states > 150
 
 
 def as_told(reading: Reading) -> Reading:
@@ -123,24 +61,7 @@ def not_placed(reading: Reading) -> Reading:
 def test_a_wrong_map_is_found_out(wrong: Callable[[Reading], Reading]) -> None:
     mapping = WATCH._replace(read=lambda model, taken: wrong(WATCH.read(model, taken)))
     with pytest.raises(Disproved):
-        hold_in_every_state(mapping, *explored("watch-compaction", ("proposals=1", "members=1")))
-
-
-# ---- bugs
-
-
-def test_every_bug_is_refused_or_harmless() -> None:
-    assert sorted((*REFUSED, *HARMLESS)) == named("bugs")
-
-
-@pytest.mark.parametrize("name", named("bugs"))
-def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
-    bug = load(name).bug
-    assert bug is not None
-    expected = {"watch": REFUSED[name]} if name in REFUSED else {}
-    assert bug.refused_by == expected
-    assert set(expected.values()) <= {each.why.reason for each in judged(name).refused}
-    assert bool(expected) == bool(judged(name).refused)
+        hold_in_every_state(mapping, *explored(load("watch-compaction", ("proposals=1", "members=1")).model()))
 
 
 # ---- planted steps

@@ -8,23 +8,22 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.explore import explore
-from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, load, shipped
+from kubeproof.conformance.scenarios.scenario import BUGS, load, shipped
 from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.watch import model as watch
 from kubeproof.conformance.systems.watch.model import labels
 from kubeproof.impl.store import KNOWN_BUGS
 
-NAMES = {group: [path.stem for path in shipped(group) if path.stem.startswith("watch-")] for group in (QUICK, FULL, BUGS)}
+WITH_BUGS = [path.stem for path in shipped(BUGS) if path.stem.startswith("watch-")]
 
 
 def test_every_bug_of_watches_has_a_scenario() -> None:
     bugs = list(KNOWN_BUGS)
     of_watches = set(bugs[bugs.index("progress_not_synchronised") :])
-    assert {bug for name in NAMES[BUGS] for bug in load(name).bugs} == of_watches
+    assert {bug for name in WITH_BUGS for bug in load(name).bugs} == of_watches
     assert len(of_watches) == 7
 
 
@@ -52,14 +51,6 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, story: list[str]) -> No
 def test_a_canceled_watch_silences_progress() -> None:
     result = explore("watch-progress-silenced", (), Limits())
     assert (result.property, result.details["as_expected"]) == ("progress_is_told", True)
-
-
-@pytest.mark.parametrize("name", NAMES[FULL])
-def test_big_scenarios_can_be_made(name: str) -> None:
-    scenario = load(name)
-    assert scenario.pinned()
-    model = scenario.model()
-    assert list(successors(model, first_state(model)))
 
 
 def test_every_label_is_borne_somewhere_and_told() -> None:
