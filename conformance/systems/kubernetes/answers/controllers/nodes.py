@@ -1,4 +1,10 @@
-"""Nodes and their kubelets as the recordings had them: the image of a pod says how its containers behave."""
+"""Nodes and their kubelets as the recordings had them: the image of a pod says how its containers behave.
+
+This is no mode of impl/node, because the controllers were recorded with a scripted stub, not with a kubelet. A recorded step
+dictates the phase, readiness, restarts and conditions of a pod, in any combination. The stub admits every pod, ignores probes,
+init containers and restart policies, and reports a deleted pod as failed without a grace period. impl/node derives a pod's status
+from its containers by exactly these rules, so a mode would bypass all of it but the heartbeats.
+"""
 
 from __future__ import annotations
 
