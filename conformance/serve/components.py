@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
+from kubeproof.conformance.systems.kubernetes.driver import Processes
 from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
@@ -49,29 +50,14 @@ def control_plane(
     return tuple(reversed(starts) if is_reversed else starts)
 
 
-class Components:
+class Components(Processes):
     """Each component is a process of its own. `now` returns the time in seconds."""
 
     def __init__(self, components: Iterable[Start], handler: Handler, now: Callable[[], float]) -> None:
-        self._now, self._changed = now, asyncio.Event()
-        self._processes = [start(lambda request: handler.handle(request)[1], self._changed.set) for start in components]
-
-    def sync(self) -> Iterator[None]:
-        """Run each component, as time has passed, then `settle`. Yields after each request."""
-        for process in self._processes:
-            process.update(self._now())
-            yield from self._work(process)
-        yield from self.settle()
-
-    def settle(self) -> Iterator[None]:
-        """Run the components whose view has changed, until no view changes. Yields after each request."""
-        is_settled = False
-        while not is_settled:
-            is_settled = True
-            for process in self._processes:
-                if process.update(self._now()):
-                    is_settled = False
-                    yield from self._work(process)
+        self._changed = asyncio.Event()
+        super().__init__(lambda request: handler.handle(request)[1], now, self._changed.set)
+        for number, start in enumerate(components):
+            self.start(number, start)
 
     async def run(self) -> None:
         """Run until the task is cancelled. Requests of other clients are answered in between."""
@@ -91,10 +77,6 @@ class Components:
                 for _ in self.sync():
                     await asyncio.sleep(0)
 
-    def next_time(self) -> float | None:
-        """When there is something to do although nothing changes, or None."""
-        return min((time for each in self._processes if (time := each.next_time()) is not None), default=None)
-
     def _idle_s(self) -> float:
         """How long there is nothing to do if nothing changes."""
         time = self.next_time()
@@ -103,6 +85,6 @@ class Components:
     def _work(self, process: Running) -> Iterator[None]:
         """Run a component. An error in one does not end the others (client-go, HandleCrash)."""
         try:
-            yield from process.sync(self._now())
+            yield from super()._work(process)
         except Exception as error:
             note_error(process.user_agent, error)

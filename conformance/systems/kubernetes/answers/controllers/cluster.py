@@ -6,10 +6,10 @@ from collections.abc import Callable, MutableSequence
 from random import Random
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.driver import Processes
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.client.times import timestamp
 
 BEGIN = 1_767_225_600.0
@@ -19,10 +19,6 @@ QUIET_S = 3.0
 ROUNDS_MAX = 5000
 UNNOTICED = ("/leases", "/events")
 """Writes that go on when a cluster is at rest."""
-
-
-class Unrest(Exception):
-    """Controllers write without end."""
 
 
 class Sent(NamedTuple):
@@ -41,11 +37,8 @@ class Cluster:
         self.writes: MutableSequence[Sent] = []
         """Those that have changed something, except for leases and events."""
         self._server = Alone(lambda: timestamp(self.now), Random(seed), libraries=LIBRARIES)
-        self._processes: dict[str, Running] = {}
-        self._noted: set[str] = set()
-        """The processes whose watches have events."""
-        self._times: dict[str, float | None] = {}
-        """When each has something to do although nothing changes."""
+        processes = self._processes = Processes(self.send, lambda: self.now)
+        self.start, self.stop = processes.start, processes.stop
         self._changed_at, self._revision = self.now, 0
 
     def send(self, request: Request) -> Response:
@@ -57,29 +50,10 @@ class Cluster:
             self._changed_at = self.now
         return response
 
-    def start(self, name: str, start: Start) -> None:
-        """Start a process. It replaces the one with the same name."""
-        self._processes[name] = start(self.send, lambda: self._noted.add(name))
-        self._times[name] = None
-
-    def stop(self, name: str) -> None:
-        """End a process, if it runs."""
-        self._processes.pop(name, None)
-        self._times.pop(name, None)
-
     def settle(self) -> None:
         """Let all processes work until there is nothing to do at this time. Raises Unrest."""
-        for _ in range(ROUNDS_MAX):
-            noted, self._noted = self._noted, set()
-            due = [name for name, time in self._times.items() if name in noted or time is None or time <= self.now]
-            busy = [each for each in [self._processes[name] for name in due] if each.update(self.now)]
-            for process in busy:
-                for _request in process.sync(self.now):
-                    pass
-            self._times |= {name: self._processes[name].next_time() for name in due}
-            if not busy:
-                return
-        raise Unrest(f"the controllers still write after {ROUNDS_MAX} rounds")
+        for _ in self._processes.settle(ROUNDS_MAX):
+            pass
 
     def run_for(self, seconds: float) -> None:
         """Let time pass."""
@@ -94,10 +68,10 @@ class Cluster:
     def _run_until(self, end: Callable[[], float], latest: float) -> None:
         self.settle()
         while True:
-            times = [time for time in self._times.values() if time is not None]
+            time = self._processes.next_time()
             end_ = min(max(end(), self.now), latest)
-            if not times or min(times) > end_:
+            if time is None or time > end_:
                 self.now = end_
                 return
-            self.now = max(self.now, min(times))
+            self.now = max(self.now, time)
             self.settle()
