@@ -193,7 +193,7 @@ class Asks(NamedTuple):
     counts: Numbers
 
 
-PAIRS, ROWS, ENDS, ENDLESS = ASK_COUNTS = range(4)
+PAIRS, ROWS, ENDS, ENDLESS = range(4)
 
 
 class Asked(NamedTuple):

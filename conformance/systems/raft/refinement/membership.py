@@ -24,7 +24,7 @@ from kubeproof.conformance.refinement.once import Once
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, RESTART, WRITE, WRITTEN
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
-from kubeproof.conformance.systems.raft.refinement.raft import Step, beginning, step_of
+from kubeproof.conformance.systems.raft.refinement.raft import Step, beginning, of_running, step_of
 from kubeproof.impl.raft.confchange import ConfChangeType, ConfChangeV2, decode_conf_change
 from kubeproof.impl.raft.types import (
     EMPTY_HARD_STATE,
@@ -663,10 +663,6 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
         lambda each: mapped.abstract(step_of(each)),
         led,
     )
-
-
-def of_running(taken: Iterable[Transition]) -> list[Transition]:
-    return [each for each in taken if isinstance(each[1], Running) and isinstance(each[3].state, Running)]
 
 
 def world(setup: Setup, tree: Tree, last_term: int) -> World:

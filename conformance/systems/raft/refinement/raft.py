@@ -79,7 +79,7 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """The steps of members that run before and after the step. Panics violate a property; stopped members take no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    led, steps = _of_running(prepared), _of_running(taken)
+    led, steps = of_running(prepared), of_running(taken)
     common = world(setup, first, map(step_of, [*led, *steps]))
     mapped = Map(common)
     return Reading(
@@ -91,7 +91,8 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     )
 
 
-def _of_running(taken: Iterable[Transition]) -> list[Transition]:
+def of_running(taken: Iterable[Transition]) -> list[Transition]:
+    """Return the steps of members that run before and after them."""
     return [each for each in taken if isinstance(each[1], Running) and isinstance(each[3].state, Running)]
 
 
@@ -195,7 +196,7 @@ def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Kn
     for term in terms:
         if term >= state.term:
             known.close(spec.voted, (member, term), *([vote] if term == state.term and vote != NO_ID else []))
-        if (leads := _leads(state, term)) is not None:
+        if (leads := was_elected(state, term)) is not None:
             known.set(spec.leader, (member, term), leads)
     known.close(spec.compacted, (member,), *(range(log[0].index + 1) if log[0].index else ()))
     for index in indexes[log[0].index :]:  # earlier entries are compacted
@@ -263,7 +264,7 @@ def term_at(log: Sequence[Entry], index: int) -> int | None:
     return None if entry is None else entry.term
 
 
-def _leads(state: Running, term: int) -> bool | None:
+def was_elected(state: Running, term: int) -> bool | None:
     """Whether the member was elected in this term. Unknown (None) for earlier terms, and for a follower's own term."""
     if term > state.term:
         return False
@@ -360,7 +361,7 @@ def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Prop
     elif after.term == before.term:
         return
     elif message.type is MessageType.MsgPreVoteResp and not message.reject:
-        yield "campaign_after_pre_vote", own | {"t2": after.term, "q": _quorum(_votes(step), quorums)}
+        yield "campaign_after_pre_vote", own | {"t2": after.term, "q": quorum_among(_votes(step), quorums)}
     else:
         if before.term < message.term:
             yield "update_term", {"t": before.term, "t2": message.term}
@@ -375,7 +376,7 @@ def _campaigns(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]
         yield "grant_pre_vote", own | {"t2": term + 1, "c": step.id, "j": own["i"], "v": own["u"]}
     if entered != term:
         name = "campaign_after_pre_vote" if step.before.pre_vote else "campaign"
-        yield name, own | {"t2": entered, "q": _quorum({step.id}, quorums)}
+        yield name, own | {"t2": entered, "q": quorum_among({step.id}, quorums)}
 
 
 def _votes(step: Step) -> set[int]:
@@ -384,7 +385,7 @@ def _votes(step: Step) -> set[int]:
     return counted if step.message is None or step.message.reject else counted | {step.message.from_}
 
 
-def _quorum(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
+def quorum_among(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
     """A quorum among these members; if there is none, any quorum."""
     return next((quorum for quorum in quorums if quorum <= members), quorums[0])
 
@@ -403,7 +404,7 @@ def _grants(step: Step) -> Iterator[Proposal]:
 
 def _is_elected(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     if step.after.leads and not step.before.leads:
-        yield "become_leader", {"t": step.after.term, "q": _quorum(_votes(step), quorums)}
+        yield "become_leader", {"t": step.after.term, "q": quorum_among(_votes(step), quorums)}
 
 
 def _takes_entries(step: Step) -> Iterator[Proposal]:
@@ -464,7 +465,7 @@ def _commits(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal
         return
     elif after.leads:
         have = {member for member, progress in after.node.raft.tracker.progress if progress.match >= commit}
-        yield "advance_commit", {"t": after.term, "i": commit, "u": term_at(after.log, commit), "q": _quorum(have, quorums)}
+        yield "advance_commit", {"t": after.term, "i": commit, "u": term_at(after.log, commit), "q": quorum_among(have, quorums)}
     elif message is not None and message.type is MessageType.MsgApp:
         yield "learn_commit", {"m": element(message), "i": commit}
     elif message is not None and message.type is MessageType.MsgHeartbeat:

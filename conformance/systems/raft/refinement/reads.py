@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.raft.model.client import Ask, Client, Served
 from kubeproof.conformance.systems.raft.model.member import RESTART
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running
-from kubeproof.conformance.systems.raft.refinement.raft import FUTURE, beginning
+from kubeproof.conformance.systems.raft.refinement.raft import FUTURE, beginning, quorum_among, was_elected
 from kubeproof.impl.raft.read_only import PendingRead
 from kubeproof.impl.raft.types import Message, MessageType, ReadState, StateType
 from kubeproof.models import reads as spec
@@ -226,15 +226,6 @@ def first_own(state: Running) -> int:
     return next((entry.index for entry in state.log if entry.term == state.term), state.log[-1].index + 1)
 
 
-def _leads(state: Running, term: int) -> bool | None:
-    """Whether the member was elected in this term. Unknown (None) for earlier terms, and for a follower's own term."""
-    if term > state.term:
-        return False
-    if term < state.term:
-        return None
-    return {StateType.StateLeader: True, StateType.StateCandidate: False}.get(state.role)
-
-
 # ---- the map
 
 
@@ -288,7 +279,7 @@ def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) ->
             known.set(spec.own, (state.term, index), True)
     known.close(spec.left, (member,), *range(state.term))
     for term in universes[Term]:
-        if (leads := _leads(state, term)) is not None:
+        if (leads := was_elected(state, term)) is not None:
             known.set(spec.leader, (member, term), leads)
             known.close(spec.numbered, (member, term), *range(1, last_number(state) + 1 if leads else 1))
     return known
@@ -311,18 +302,13 @@ def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> It
     yield from _serves(step, [*_told(step), *((about["r"], about["i"]) for _, about in answers)])
 
 
-def _quorum(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
-    """A quorum among these members; if there is none, any quorum."""
-    return next((quorum for quorum in quorums if quorum <= members), quorums[0])
-
-
 def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
     before, after = step.before, step.after
     if after.term > before.term:
         yield "update_term", {}
     if after.leads and not step.leads_on:
         sender = {step.cause.from_} if isinstance(step.cause, Message) else set()
-        yield "become_leader", {"q": _quorum({after.id} | votes(before) | sender, quorums), "i": first_own(after)}
+        yield "become_leader", {"q": quorum_among({after.id} | votes(before) | sender, quorums), "i": first_own(after)}
 
 
 def _commits(step: Step) -> Iterator[Proposal]:
@@ -348,7 +334,7 @@ def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Ite
     """The leader's responses to reads, sent at once or after a quorum has responded."""
     for x, each in numbered(step.before).items():
         if step.leads_on and x not in numbered(step.after):
-            q = _quorum(followers_of(step.after, x), quorums)
+            q = quorum_among(followers_of(step.after, x), quorums)
             yield "confirm_read", {"r": read_of(each.request), "i": each.index, "x": x, "q": q}
     is_alone = len(quorums[0]) == 1
     for r in _neither_numbered_nor_kept(step) if step.after.leads and (is_alone or setup.lease_based_reads) else ():
