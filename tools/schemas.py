@@ -1,4 +1,4 @@
-"""Regenerates the JSON Schemas of the Run and of facts from the types that read them: `python -m tools.schemas`."""
+"""Regenerates the JSON Schemas of Runs, facts and the node protocol from the types that read them: `python -m tools.schemas`."""
 
 from __future__ import annotations
 
@@ -8,13 +8,15 @@ from typing import Any
 
 from msgspec import json
 
+from kubeproof.conformance.nodes import protocol
 from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.raft.facts import lines as facts
 from kubeproof.conformance.systems.raft.trace import raft_events
 
-FOLDER = Path(__file__).parents[1] / "conformance/systems/raft/trace"
-STORED = FOLDER / "run-v1.schema.json"
-STORED_FACTS = FOLDER / "facts-v1.schema.json"
+FOLDER = Path(__file__).parents[1] / "conformance"
+STORED = FOLDER / "systems/raft/trace/run-v1.schema.json"
+STORED_FACTS = FOLDER / "systems/raft/trace/facts-v1.schema.json"
+STORED_NODE = FOLDER / "nodes/node-v1.schema.json"
 _DIALECT = "https://json-schema.org/draft/2020-12/schema"
 _REF = "#/$defs/{name}"
 
@@ -38,6 +40,19 @@ def facts_schema() -> dict[str, Any]:
     return {"$schema": _DIALECT, "title": "kubeproof raft-facts v1: one line", "anyOf": list(lines), "$defs": definitions}
 
 
+def node_schema() -> dict[str, Any]:
+    """One line of the node protocol: a call or a response."""
+    calls = (protocol.Hello, protocol.Init, protocol.Restore, protocol.Step, protocol.Observe)
+    responses = (protocol.Greeting, protocol.Begun, protocol.Restored, protocol.Stepped, protocol.Situation)
+    lines, definitions = json.schema_components((*calls, *responses), ref_template=_REF)
+    return {
+        "$schema": _DIALECT,
+        "title": "kubeproof node protocol v1: one line",
+        "anyOf": [{"$ref": "#/$defs/Call"}, {"$ref": "#/$defs/Answer"}],
+        "$defs": {**definitions, "Call": {"anyOf": list(lines[: len(calls)])}, "Answer": {"anyOf": list(lines[len(calls) :])}},
+    }
+
+
 def formatted(schema: Callable[[], dict[str, Any]] = run_schema) -> bytes:
     """A schema as it is stored."""
     return json.format(json.encode(schema(), order="deterministic"), indent=2) + b"\n"
@@ -46,3 +61,4 @@ def formatted(schema: Callable[[], dict[str, Any]] = run_schema) -> bytes:
 if __name__ == "__main__":
     STORED.write_bytes(formatted(run_schema))
     STORED_FACTS.write_bytes(formatted(facts_schema))
+    STORED_NODE.write_bytes(formatted(node_schema))

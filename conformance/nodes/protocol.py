@@ -5,13 +5,11 @@ The JSON Schema of a line is generated from these types, and stored in `node-v1.
 
 from __future__ import annotations
 
-from importlib.resources import files
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Optional, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
 VERSION = 1
-STORED = files("kubeproof.conformance.nodes") / "node-v1.schema.json"
 STANDARD_EVENTS = ("campaign", "heartbeat", "propose", "restart")
 """node.py defines their meaning."""
 EVENTS_MAX, SENDS_MAX = 32, 64
@@ -184,21 +182,3 @@ Answer = Greeting | Begun | Restored | Situation | Stepped
 def encoded(value: object) -> bytes:
     """Encode a value in canonical JSON: equal values have equal bytes."""
     return json.encode(value, order="deterministic")
-
-
-def schema() -> dict[str, Any]:
-    """Return the JSON Schema of one line: a call or an answer."""
-    named = (Hello, Init, Restore, Step, Observe, Greeting, Begun, Restored, Stepped, Situation)
-    references, definitions = json.schema_components(named, ref_template="#/$defs/{name}")
-    calls, answers = list(references[:5]), list(references[5:])
-    return {
-        "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "kubeproof node protocol v1: one line",
-        "anyOf": [{"$ref": "#/$defs/Call"}, {"$ref": "#/$defs/Answer"}],
-        "$defs": {**definitions, "Call": {"anyOf": calls}, "Answer": {"anyOf": answers}},
-    }
-
-
-def formatted() -> bytes:
-    """Return the schema as it is stored."""
-    return json.format(json.encode(schema(), order="deterministic"), indent=2) + b"\n"

@@ -15,16 +15,17 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.options import every_option
 from kubeproof.conformance.nodes.process import Process
-from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, STORED, Greeting, Situation, Stepped, encoded, formatted, schema
+from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, Greeting, Situation, Stepped, encoded
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.member import _EFFECTS
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from tests.conformance.nodes.programs import MENDED, MY_RAFT, cluster, edited
+from tools.schemas import STORED_NODE, formatted, node_schema
 
 pytestmark = pytest.mark.fast
 
 PAGE = MY_RAFT.parents[1] / "node-protocol.md"
-SCHEMA: dict[str, Any] = json.decode(STORED.read_bytes())
+SCHEMA: dict[str, Any] = json.decode(STORED_NODE.read_bytes())
 LINE = Draft202012Validator(SCHEMA)
 CALL, ANSWER = [Draft202012Validator({"$ref": f"#/$defs/{name}", "$defs": SCHEMA["$defs"]}) for name in ("Call", "Answer")]
 
@@ -40,8 +41,8 @@ def documented() -> Iterator[tuple[bytes, bytes]]:
 
 def test_the_stored_schema_is_current() -> None:
     # Versions of msgspec write keys and alternatives in different orders.
-    stored, current = (sorted(text.split()) for text in (STORED.read_bytes(), formatted()))
-    assert stored == current, "store conformance.nodes.protocol.formatted() as node-v1.schema.json"
+    stored, current = (sorted(text.split()) for text in (STORED_NODE.read_bytes(), formatted(node_schema)))
+    assert stored == current, "run python -m tools.schemas"
 
 
 def test_the_page_names_every_event_and_option() -> None:
@@ -69,7 +70,7 @@ def test_null_is_the_same_as_nothing(type_: type, required: dict[str, Any], opti
 
 
 def test_it_is_a_schema() -> None:
-    Draft202012Validator.check_schema(schema())
+    Draft202012Validator.check_schema(node_schema())
 
 
 def test_the_documented_conversation_is_had() -> None:
