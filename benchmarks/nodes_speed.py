@@ -38,7 +38,7 @@ def speed() -> None:
     """A line for each scenario and node."""
     for node in (REFERENCE, PROGRAM):
         if missing := not_installed(node):
-            print(f"left out: {missing}")
+            print(f"skipped: {missing}")
             continue
         for name in SMALL:
             print(f"{node}, {line(explore(name, [], Limits(), How(threads=2, node=node)))}", flush=True)

@@ -47,7 +47,7 @@ admission = Specification(
 )
 
 RECOUNT = "a slot is released only when no object or pending request holds it: the controller's cache is up to date"
-GRACE = "within the 5 s for which the controller waits, all servers see that the namespace terminates, and finish older requests"
+GRACE = "within the 5 s for which the controller waits, all servers observe the termination, and finish older requests"
 
 # ---- configuration
 
@@ -165,7 +165,7 @@ def terminate(do: Action, n: Namespace) -> None:
 
 @admission.action
 def observe(do: Action, s: Server, n: Namespace) -> None:
-    """A server sees that a namespace terminates."""
+    """A server observes that a namespace terminates."""
     do.require(terminating(n), "terminating")
     do.add(sees_terminating, s, n)
 
@@ -333,7 +333,7 @@ admission.mutant(
 )
 admission.mutant(
     "kubernetes_131421",
-    "A server that has not seen the deletion admits an object after the controller has listed the contents.",
+    "A server that has not observed the deletion admits an object after the controller has listed the contents.",
     breaks="removed_namespace_is_empty",
     without=["drain.seen_by_all_servers"],
     script=Script(("terminate", "drain", "remove", "admit", "write"), one, free),

@@ -71,7 +71,7 @@ sees = api.relation("sees", Client, Version, says="the client's cache reflects t
 # ---- history
 
 over = api.relation("over", Version, Version, ghost=True, says="the first is an update that has named the second")
-based_on = api.relation("based_on", Version, Version, ghost=True, says="the first is an update of what the second shows")
+based_on = api.relation("based_on", Version, Version, ghost=True, says="the first is an update of the second's content")
 meant = api.relation("meant", Version, Uid, ghost=True, says="the deletion has named this UID")
 saw = api.relation("saw", Client, Version, ghost=True, says="the client's cache has reflected the write at some time")
 may_go_back = api.relation("may_go_back", Client, ghost=True, says="it has listed at version 0, and not consistently since")
@@ -116,7 +116,7 @@ def create(do: Action, v: Version) -> None:
 
 @api.action
 def update(do: Action, v: Version, w: Version, read: Version) -> None:
-    """An update names the resource version that the client has read, which must still be the newest."""
+    """An update names the resource version that the client has read, which must still be the latest."""
     do.require(read == w, "resource_version")
     do.require(~deletes(v), "updates")
     change(do, v, w)
@@ -166,7 +166,7 @@ def server_observe(do: Action, s: Server, v: Version) -> None:
 
 @api.action
 def list_request(do: Action, c: Client) -> None:
-    """A client requests a list, because it begins or because its watch has ended."""
+    """A client requests a list, because it starts or because its watch has ended."""
     do.add(listing, c)
     do.set(requested, lambda d, v: ((d == c) & written(v)) | ((d != c) & requested(d, v)))
 
@@ -189,14 +189,14 @@ def list_consistent(do: Action, c: Client, s: Server) -> None:
 
 @api.action
 def list_not_older(do: Action, c: Client, s: Server) -> None:
-    """With the newest version that the client has received, a server responds when its cache has that version."""
+    """With the latest version that the client has received, a server responds when its cache has that version."""
     do.require(forall(Version, lambda v: sees(c, v) >> cached(s, v)), "is_not_older")
     respond(do, c, s)
 
 
 @api.action
 def list_any(do: Action, c: Client, s: Server) -> None:
-    """With resourceVersion 0, a server responds at once with what its cache has."""
+    """With resourceVersion 0, a server responds immediately with what its cache has."""
     respond(do, c, s)
     do.add(may_go_back, c)
 
@@ -227,7 +227,7 @@ def seen_is_written(c: Client, v: Version) -> Formula:
 
 @api.invariant
 def requested_after_seen(c: Client, v: Version) -> Formula:
-    """What a client has seen was written before it requested its list."""
+    """What a client has observed was written before it requested its list."""
     return (listing(c) & saw(c, v)) >> requested(c, v)
 
 
@@ -260,7 +260,7 @@ def nothing_after_removal(v: Version, w: Version) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, resource versions")
 def no_lost_update(v: Version, w: Version, x: Version) -> Formula:
-    """Nobody else writes an object between the version that an update has named and the update."""
+    """No other client writes an object between the version that an update has named and the update."""
     return (over(v, w) & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
@@ -278,18 +278,18 @@ def deletion_hits_uid(v: Version, u: Uid) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, the resourceVersion parameter; kubernetes#59848", strength=Strength.VIEW_RELATIVE)
 def view_never_goes_back(c: Client, v: Version) -> Formula:
-    """A client sees whatever it has ever seen, unless it has listed at version 0 and not consistently since."""
+    """A client still has whatever it has observed, unless it has listed at version 0 and not consistently since."""
     return (saw(c, v) & ~may_go_back(c)) >> sees(c, v)
 
 
 @api.invariant(source="etcd API guarantees, reliable watches", strength=Strength.VIEW_RELATIVE)
 def view_has_no_gap(c: Client, v: Version, w: Version) -> Formula:
-    """A client that sees a write sees all earlier ones."""
+    """A client that observes a write observes all earlier ones."""
     return (sees(c, v) & written(w) & (w < v)) >> sees(c, w)
 
 
 for action in ("list_not_older", "list_any"):
-    api.needs_not(f"{action}.requested", "a list that nobody has requested would do no harm")
+    api.needs_not(f"{action}.requested", "a list that no client has requested would do no harm")
 for action in ("delete", "delete_by_name"):
     api.needs_not(f"{action}.deletes", "it describes the write")
 api.needs_not("update_unconditionally.was_read", "nothing depends on what the client has read")
@@ -317,7 +317,7 @@ observed = ("server_observe", {"s": 0})
 
 api.sometimes(
     "name_is_used_again",
-    "An object is created, deleted and created again, and a client sees it all.",
+    "An object is created, deleted and created again, and a client observes it all.",
     Script(("create", "delete", "create", observed, observed, "list_request", observed, "list_consistent"), one),
     exists(Client, lambda c: forall(Version, lambda v: sees(c, v))),
 )
@@ -329,7 +329,7 @@ api.sometimes(
 )
 api.sometimes(
     "view_goes_back",
-    "A client lists at version 0 from a server that lags, and sees an older state than before.",
+    "A client lists at version 0 from a server that lags, and observes an older state than before.",
     Script(("create", observed, "list_request", ("list_any", {"s": 0}), "list_request", ("list_any", {"s": 1})), one),
     exists(Client, Version, lambda c, v: saw(c, v) & ~sees(c, v)),
 )
@@ -364,7 +364,7 @@ api.mutant(
 )
 api.mutant(
     "kubernetes_59848",
-    "Any server answers a list without a resourceVersion at once.",
+    "Any server serves a list without a resourceVersion immediately.",
     breaks="view_never_goes_back",
     without=["list_consistent.is_consistent"],
     script=Script(("create", observed, *lists(0), *lists(1)), one),

@@ -30,13 +30,13 @@ availability = Specification(
     universes=({"pod": 2, "place": 2}, {"pod": 3, "place": 3}),
 )
 
-STATUS = "the Deployment sees which pods are available; a failure that it has not seen yet counts as one that comes later"
+STATUS = "the Deployment observes which pods are available; a failure that it has not observed yet counts as a later one"
 
 needed = availability.relation("needed", Place, rigid=True, says="there are replicas - maxUnavailable of them")
 condemned = availability.relation("condemned", Place, says="a ReplicaSet was reduced by one pod, and has not deleted it yet")
 available = availability.relation("available", Pod)
 excused = availability.relation("excused", Place, says="its pod has failed by itself, or there was none yet")
-keeper = availability.function("keeper", Place, to=Pod, says="the available pod that keeps the place")
+keeper = availability.function("keeper", Place, to=Pod, says="the available pod that fills the slot")
 
 availability.init("nothing", forall(Pod, lambda p: ~available(p)) & forall(Place, lambda x: ~condemned(x) & excused(x)))
 
@@ -58,7 +58,7 @@ def become_available(do: Action, p: Pod) -> None:
 
 @availability.action
 def keep(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a spare pod keeps a place from now on whose pod had failed."""
+    """Nothing happens, but a spare pod fills a slot from now on whose pod had failed."""
     do.require(is_spare(p), "is_spare")
     do.remove(excused, x)
     do.assign(keeper, (x,), p)
@@ -76,7 +76,7 @@ def shrink(do: Action, p: Pod, x: Place) -> None:
 
 @availability.action
 def delete(do: Action, p: Pod, x: Place) -> None:
-    """The ReplicaSet deletes a pod of its choice. The pod that was meant keeps its place from now on."""
+    """The ReplicaSet deletes a pod of its choice. The pod that was meant fills its slot from now on."""
     do.require(condemned(x), "was_reduced")
     do.remove(condemned, x)
     do.remove(available, p)
@@ -126,7 +126,7 @@ ready: Steps = (("become_available", {"p": 0}), ("keep", {"p": 0}))
 
 availability.sometimes(
     "another_pod_is_deleted",
-    "A second pod is available. The ReplicaSet deletes the first one, and the second keeps its place.",
+    "A second pod is available. The ReplicaSet deletes the first one, and the second fills its slot.",
     Script((*ready, ("become_available", {"p": 1}), ("shrink", {"p": 1}), ("delete", {"p": 0})), two, one_needed),
     exists(Pod, available) & exists(Place, lambda x: needed(x) & ~excused(x)),
 )

@@ -34,7 +34,7 @@ class Watcher(Element):
 
 backup = Specification(
     "backup",
-    "After a restore no revision is used twice, and clients that have seen lost writes are notified.",
+    "After a restore no revision is used twice, and clients that have observed lost writes are notified.",
     (Watcher, Key, Value, Revision),
     universes=(
         {"watcher": 1, "key": 1, "value": 2, "revision": 3},
@@ -254,13 +254,13 @@ def watchers_are_told(w: Watcher) -> Formula:
 
 @backup.invariant(source="kubernetes#118501, kubernetes#107457", assumes=(BUMP,))
 def watchers_skip_nothing(w: Watcher, r: Revision, k: Key, v: Value) -> Formula:
-    """A watching client has seen every write since its list, up to the last revision that it knows."""
+    """A watching client has observed every write since its list, up to the last revision that it knows."""
     return (watching(w) & record(r, k, v) & (listed_at(w) < r) & (r <= position(w))) >> saw(w, r, k, v)
 
 
 @backup.invariant(source="kubernetes#118501, kubernetes#107457", assumes=(BUMP,))
 def watchers_know_nothing_lost(w: Watcher, r: Revision, k: Key, v: Value) -> Formula:
-    """All events that a watching client has seen since its list are in the store's history."""
+    """All events that a watching client has observed since its list are in the store's history."""
     return (watching(w) & saw(w, r, k, v) & (listed_at(w) < r)) >> record(r, k, v)
 
 
@@ -290,7 +290,7 @@ def draw_watcher(view: View, w: object) -> str:
         "watches" if view.holds(watching, w) else "does not watch",
         *([f"listed at {view.value(listed_at, w)}, knows {view.value(position, w)}"] if view.holds(has_list, w) else []),
         *(["of a former store"] if view.holds(outdated, w) else []),
-        *[f"saw {r} {k} = {v}" for r, k, v in view.those(saw, w)],
+        *[f"observed {r} {k} = {v}" for r, k, v in view.those(saw, w)],
     ]
     return ", ".join(parts)
 
@@ -312,7 +312,7 @@ watches: Calls = ["list_all", "watch_from"]
 
 backup.sometimes(
     "restored_and_told",
-    "A client that has seen lost writes is rejected after the restore, lists again, and sees later writes.",
+    "A client that has observed lost writes is rejected after the restore, lists again, and gets later writes.",
     Script(
         (
             *[*writes(1), "save", *watches, *writes(2, 3), ("deliver", {"r": 2}), ("deliver", {"r": 3}), ("restore", {"r": 5})],
@@ -406,7 +406,7 @@ backup.mutant(
 )
 backup.mutant(
     "not_marked_as_compacted",
-    "The revision is bumped, but a client that has seen lost writes continues: it does not learn of their loss.",
+    "The revision is bumped, but a client that has observed lost writes continues: it does not learn of their loss.",
     breaks="watchers_are_told",
     actions=[restore_without_mark],
     script=Script((*has_seen_lost_writes, ("restore_without_mark", {"r": 5}), "watch_from"), one),

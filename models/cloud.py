@@ -25,7 +25,7 @@ class Node(Element):
 
 
 class Instance(Element):
-    """A machine in the cloud. One that is gone never comes back."""
+    """A machine in the cloud. One that is deleted never comes back."""
 
 
 class Range(Element):
@@ -46,7 +46,7 @@ cloud = Specification(
     ),
 )
 
-CLOUD = "the cloud reports an instance as missing only if it is gone; some clouds do so for new ones, too"
+CLOUD = "the cloud reports an instance as missing only if it is deleted; some clouds do so for new ones, too"
 
 # ---- the store and the cloud
 
@@ -66,7 +66,7 @@ leads = cloud.relation("leads", Controller)
 creating = cloud.relation(
     "creating", Controller, Service, says="it has requested a load balancer, which the cloud may yet create"
 )
-protected = cloud.relation("protected", Controller, Service, says="it has added the finalizer, or seen it in a consistent list")
+protected = cloud.relation("protected", Controller, Service, says="it has added the finalizer, or read it in a consistent list")
 cleaned = cloud.relation("cleaned", Controller, Service, says="the cloud has confirmed that there is no load balancer")
 missing = cloud.relation("missing", Controller, Instance, says="the cloud has reported that there is no such instance")
 occupied = cloud.relation("occupied", Controller, Node, Range, says="the controller reckons that the node has the range")
@@ -89,7 +89,7 @@ cloud.init("reports", forall(Controller, Instance, lambda c, i: ~missing(c, i)))
 
 @cloud.action
 def start(do: Action, c: Controller) -> None:
-    """A new leader begins with consistent lists of Services and nodes."""
+    """A new leader starts with consistent lists of Services and nodes."""
     do.require(forall(Controller, lambda d: ~leads(d)), "no_other_leader")
     do.require(forall(Controller, Service, lambda d, s: ~creating(d, s)), "no_late_request")
     do.require(forall(Node, Range, lambda n, r: ~assigning(n, r)), "no_late_write")
@@ -154,7 +154,7 @@ def lose_request(do: Action, c: Controller, s: Service) -> None:
 
 @cloud.action
 def delete_balancer(do: Action, c: Controller, s: Service) -> None:
-    """The cloud confirms the deletion of a load balancer, after all requests of the controller for this Service have ended."""
+    """The cloud confirms the deletion of a load balancer, after all requests of the controller for this Service have finished."""
     do.require(~creating(c, s), "requests_have_ended")
     do.remove(balancer, s)
     do.add(cleaned, c, s)
@@ -196,7 +196,7 @@ def look_up(do: Action, c: Controller, i: Instance) -> None:
 
 @cloud.action
 def delete_node(do: Action, c: Controller, n: Node, seen: Node) -> None:
-    """The controller deletes a node without an instance. The API server finds node n under the name of the one it has seen."""
+    """The controller deletes a node without an instance. The API server finds node n under the name of the one it has cached."""
     do.require(missing(c, instance(seen)), "instance_is_missing")
     do.require(n == seen, "uid_precondition")
     do.remove(registered, n)
@@ -241,7 +241,7 @@ def reject_range(do: Action, c: Controller, n: Node, r: Range) -> None:
 
 @cloud.action
 def observe_deletion(do: Action, c: Controller, n: Node) -> None:
-    """The controller sees that a node is deleted, and reuses its range after all updates to the node have ended."""
+    """The controller observes that a node is deleted, and reuses its range after all updates to the node have finished."""
     do.require(~registered(n), "deleted")
     do.require(forall(Range, lambda r: ~assigning(n, r)), "updates_have_ended")
     do.remove(occupied, c, n, ANY)
@@ -298,7 +298,7 @@ def leader_gives_each_range_once(c: Controller, n: Node, m: Node, r: Range) -> F
 
 @cloud.invariant
 def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
-    """No two nodes have or may get the same range, even while no controller leads."""
+    """No two nodes have or may get the same range, even while no controller is leader."""
     return (may_have(n, r) & may_have(m, r)) >> (n == m)
 
 
@@ -315,7 +315,7 @@ def balancer_has_service(s: Service) -> Formula:
 
 @cloud.invariant(source="cloud-provider node_lifecycle_controller.go; kubernetes#81636", assumes=(CLOUD,))
 def removed_node_has_no_instance(n: Node) -> Formula:
-    """A cloud controller deletes a node only if its instance is gone."""
+    """A cloud controller deletes a node only if its instance is deleted."""
     return removed(n) >> gone(instance(n))
 
 
@@ -325,7 +325,7 @@ def ranges_do_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     return (registered(n) & registered(m) & has_range(n, r) & has_range(m, r)) >> (n == m)
 
 
-cloud.needs_not("register.instance_exists", "a node whose instance is gone is deleted")
+cloud.needs_not("register.instance_exists", "a node whose instance no longer exists is deleted")
 cloud.needs_not("write_range.exists", "a node that is deleted uses no range")
 cloud.needs_not("write_range.has_no_range", "a second range would also belong to no other node")
 
@@ -347,7 +347,7 @@ def draw_node(view: View, n: object) -> str:
     state = [word for word, relation in marks.items() if view.holds(relation, n)]
     where = view.value(instance, n)
     ranges = [f"has {r}" for r in view.those(has_range, n)] + [f"may get {r}" for r in view.those(assigning, n)]
-    return ", ".join([*state, f"on {where}{', which is gone' if view.holds(gone, where) else ''}", *ranges]) if state else ""
+    return ", ".join([*state, f"on {where}{', which is deleted' if view.holds(gone, where) else ''}", *ranges]) if state else ""
 
 
 # ---- witnesses
@@ -364,7 +364,7 @@ def assign(c: int, n: int) -> Steps:
 
 cloud.sometimes(
     "balancer_is_deleted",
-    "A Service is deleted while no controller leads, and the next leader deletes its load balancer.",
+    "A Service is deleted while no controller is leader, and the next leader deletes its load balancer.",
     Script(
         (*protects, "create_balancer", "stop", "delete_service", ("start", {"c": 1}), "delete_balancer", "remove_finalizer"), one
     ),
@@ -384,7 +384,7 @@ cloud.sometimes(
 
 cloud.mutant(
     "kubernetes_78124",
-    "A load balancer is requested without a finalizer, and its Service is deleted while no controller leads.",
+    "A load balancer is requested without a finalizer, and its Service is deleted while no controller is leader.",
     breaks="balancer_has_service",
     without=["request_balancer.has_finalizer"],
     script=Script(("create_service", "start", "request_balancer", "create_balancer", "stop", "delete_service"), one),
@@ -435,7 +435,7 @@ def give_up(do: Action, c: Controller, n: Node, r: Range) -> None:
 
 cloud.mutant(
     "kubernetes_127792",
-    "A new leader does not see the range of a node, and gives it to another one.",
+    "A new leader does not observe the range of a node, and gives it to another one.",
     breaks="ranges_do_not_overlap",
     actions=[start_with_any_list],
     script=Script((*both_registered, *assign(0, 0), "stop", ("start_with_any_list", {"c": 1}), *assign(1, 1)), one),

@@ -66,7 +66,7 @@ class Server(Element):
 
 
 class Process(Element):
-    """A controller manager or scheduler, from the start of its leadership on. A candidate that leads again is another one."""
+    """A controller manager or scheduler, from the start of its leadership on. A candidate that is re-elected is another one."""
 
 
 class Role(Element):
@@ -124,11 +124,11 @@ has = control_plane.relation("has", Share, Unit, rigid=True, says="the unit belo
 written = control_plane.relation("written", Version)
 in_flight = control_plane.relation("in_flight", Version, says="the write was requested, and may yet be applied")
 cached = control_plane.relation("cached", Server, Version, says="the watch cache has received the write")
-wanted = control_plane.relation("wanted", ReplicaSet, Replica, says="the replicas in the spec, as the controllers see it")
+wanted = control_plane.relation("wanted", ReplicaSet, Replica, says="the replicas in the spec, as the controllers observe it")
 
 # ---- processes
 
-started = control_plane.relation("started", Process, says="the process has begun to lead")
+started = control_plane.relation("started", Process, says="the process has become leader")
 leads = control_plane.relation("leads", Process, says="the process acts as leader")
 fenced = control_plane.relation("fenced", Process, says="the store has accepted a newer fencing token of its role")
 sees = control_plane.relation("sees", Process, Version, says="the informer has received the write")
@@ -233,7 +233,7 @@ def begin(do: Action, w: Process) -> None:
 
 @control_plane.action
 def start(do: Action, w: Process) -> None:
-    """A process that has acquired the Lease begins to lead. Nothing but time keeps it from acting beside its predecessor."""
+    """A process that has acquired the Lease becomes leader. Only time keeps it from acting while its predecessor does."""
     do.require(forall(Process, lambda x: (role(x) == role(w)) >> ~acts(x)), "no_other_leader")
     do.require(forall(Version, lambda v: (role(sender(v)) == role(w)) >> ~may_come(v)), "no_late_write")
     begin(do, w)
@@ -241,7 +241,7 @@ def start(do: Action, w: Process) -> None:
 
 @control_plane.action
 def take_over(do: Action, w: Process) -> None:
-    """A process begins to lead with a fencing token: from now on the store rejects the writes of all its predecessors."""
+    """A process becomes leader with a fencing token: from now on the store rejects the writes of all its predecessors."""
     do.set(fenced, lambda x: fenced(x) | (started(x) & (role(x) == role(w))))
     begin(do, w)
 
@@ -373,13 +373,13 @@ def reckons(w: Any, v: Any) -> Formula:
 
 @control_plane.invariant
 def controller_reckons(w: Process, p: Pod) -> Formula:
-    """The controller must see every pod that exists, and has requested all that may yet be created."""
+    """The controller must observe every pod that exists, and has requested all that may yet be created."""
     return (acts(w) & (role(w) == controllers)) >> reckons(w, birth(p))
 
 
 @control_plane.invariant
 def scheduler_reckons(w: Process, p: Pod, v: Version) -> Formula:
-    """The scheduler must see every binding, and has requested all that may yet be applied."""
+    """The scheduler must observe every binding, and has requested all that may yet be applied."""
     return (acts(w) & (role(w) == schedulers) & binds(v, p)) >> reckons(w, v)
 
 
@@ -400,7 +400,7 @@ def one_leader_per_role(w: Process, x: Process) -> Formula:
 
 @control_plane.invariant(source="client-go leaderelection.go, fencing", assumes=(ELECTION,))
 def no_write_of_a_former_leader(w: Process, v: Version) -> Formula:
-    """While a process leads, only its own writes can be applied in its role."""
+    """While a process is leader, only its own writes can be applied in its role."""
     return (acts(w) & may_come(v) & (role(sender(v)) == role(w))) >> (sender(v) == w)
 
 
@@ -467,7 +467,7 @@ control_plane.sometimes(
 )
 control_plane.sometimes(
     "fencing_replaces_a_paused_leader",
-    "A leader is paused after a request. The next one fences it off and creates the pod, and the late request is rejected.",
+    "A leader is paused after a request. The next one fences it off and creates the pod, and the delayed request is rejected.",
     Script((*paused, ("create", {"w": 1, "p": 1}), "write", ("reject", {"w": 0})), one, controls),
     exists(Pod, lambda p: written(birth(p))) & exists(Process, lambda w: leads(w) & fenced(w)),
 )
@@ -483,7 +483,7 @@ def forget_expectation(do: Action, w: Process, v: Version) -> None:
 
 control_plane.mutant(
     "kubernetes_67998",
-    "A controller has seen the pod that it expects. Then it lists from a server that lags, and no longer sees it.",
+    "A controller has observed the pod that it expects. Then it lists from a server that lags, and its cache loses the pod.",
     breaks="no_surplus_pods",
     actions=[forget_expectation],
     script=Script(

@@ -76,7 +76,7 @@ def fail(do: Action, p: Pod) -> None:
 
 @disruption.action
 def keep(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a spare pod keeps a place from now on whose pod had failed."""
+    """Nothing happens, but a spare pod fills a slot from now on whose pod had failed."""
     give(do, p, x)
 
 
@@ -171,7 +171,7 @@ both_read: Steps = (("read", {"s": 0}), ("read", {"s": 1}))
 
 disruption.sometimes(
     "either_pod_is_evicted",
-    "The pod that was needed is evicted, and the other one takes its place.",
+    "The pod that was needed is evicted, and the other one takes its slot.",
     Script((*both_healthy, "read", ("evict", {"p": 0}), ("delete", {"p": 0})), two, one_needed),
     exists(Place, lambda x: needed(x) & ~excused(x)),
 )

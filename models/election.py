@@ -87,7 +87,7 @@ release_time = election.function(
     Candidate,
     to=Real,
     rigid=True,
-    says="how long the context of its work lasts after it has given up; 0 if the context ends before the release",
+    says="how long the context of its work lasts after it has stepped down; 0 if it ends before the release",
 )
 response_delay = election.constant("response_delay", Real, "the maximal delay of a response, by the leader's clock")
 clock_ratio = election.constant("clock_ratio", Real, "the rate of the fastest clock, divided by that of the slowest")
@@ -148,10 +148,10 @@ observed_version = election.function("observed_version", Candidate, to=Version, 
 observed_age = election.function("observed_age", Candidate, to=Real, says="the time since it first observed that version")
 expired = election.relation("expired", Candidate, says="it first observed that version at least a lease duration ago")
 awaited = election.relation("awaited", Candidate, Request, says="it waits for the response to this request")
-renew_wait = election.relation("renew_wait", Candidate, says="it leads, and waits after a renewal")
-renew = election.relation("renew", Candidate, says="it leads, and tries to renew")
-release = election.relation("release", Candidate, says="it has given up, but the context of its work has not ended")
-timer = election.function("timer", Candidate, to=Real, says="the time since it began to wait or to renew, or gave up")
+renew_wait = election.relation("renew_wait", Candidate, says="it is leader, and waits after a renewal")
+renew = election.relation("renew", Candidate, says="it is leader, and tries to renew")
+release = election.relation("release", Candidate, says="it has stepped down, but the context of its work has not ended")
+timer = election.function("timer", Candidate, to=Real, says="the time since it started to wait or renew, or stepped down")
 lag = election.function("lag", Candidate, to=Real, says="how far its clock is ahead of its reading")
 working = election.relation("working", Candidate, says="its guarded work has not returned, even if its context has ended")
 was_paused = election.relation("was_paused", Candidate, says="its process was paused since Run was called: timers may be overdue")
@@ -273,7 +273,7 @@ def observe(do: Action, n: Candidate, v: Version) -> None:
 
 @election.action
 def elector_start(do: Action, n: Candidate) -> None:
-    """Run is called: the candidate starts without information about the Lease, even if it has led before."""
+    """Run is called: the candidate starts without information about the Lease, even if it was leader before."""
     do.require(~guarded(n), "not_leading")
     observe(do, n, version_0)
     do.assign(lag, (n,), zero)
@@ -286,7 +286,7 @@ def elector_start(do: Action, n: Candidate) -> None:
 
 @election.action
 def lease_get(do: Action, n: Candidate, v: Version) -> None:
-    """A candidate reads the Lease. The response may be late or cached, and so contain an older version."""
+    """A candidate reads the Lease. The response may be delayed or cached, and so contain an older version."""
     do.require(stored(v), "stored")
     observe(do, n, v)
 
@@ -331,7 +331,7 @@ def answer(do: Action, n: Candidate, r: Request, w: Version, bound: Duration) ->
 
 @election.action
 def elector_acquired(do: Action, n: Candidate, r: Request, w: Version) -> None:
-    """A candidate has acquired the Lease: its work starts, and the first renewal begins immediately."""
+    """A candidate has acquired the Lease: its work starts, and the first renewal starts immediately."""
     do.require(~guarded(n), "not_leading")
     answer(do, n, r, w, renew_deadline)
     do.add(renew, n)
@@ -361,7 +361,7 @@ def elector_retaken(do: Action, n: Candidate, r: Request, w: Version) -> None:
 
 @election.action
 def elector_recovered(do: Action, n: Candidate, r: Request, w: Version) -> None:
-    """A candidate that had given up renews the Lease after all: its work continues, and it waits until the next renewal."""
+    """A candidate that had stepped down renews the Lease after all: its work continues, and it waits until the next renewal."""
     do.require(~guarded(n), "not_leading")
     answer(do, n, r, w, retry_period)
     do.add(renew_wait, n)
@@ -371,7 +371,7 @@ def elector_recovered(do: Action, n: Candidate, r: Request, w: Version) -> None:
 
 @election.action
 def elector_retry(do: Action, n: Candidate) -> None:
-    """A leader that has waited after a renewal begins the next one, and its renew deadline starts."""
+    """A leader that has waited after a renewal starts the next one, and its renew deadline starts."""
     do.require(renew_wait(n), "rests")
     do.remove(renew_wait, n)
     do.add(renew, n)
@@ -383,7 +383,7 @@ def elector_retry(do: Action, n: Candidate) -> None:
 
 @election.action
 def elector_lose(do: Action, n: Candidate) -> None:
-    """A leader gives up, at its renew deadline or earlier. The context of its work lasts for at most `release_time`."""
+    """A leader steps down, at its renew deadline or earlier. The context of its work lasts for at most `release_time`."""
     do.require(renew(n), "renews")
     do.remove(renew, n)
     do.add(release, n)
@@ -401,7 +401,7 @@ def elector_stop(do: Action, n: Candidate) -> None:
 
 @election.action
 def elector_release(do: Action, n: Candidate, r: Request) -> None:
-    """A candidate that no longer leads releases the Lease, after its work has returned."""
+    """A candidate that is no longer leader releases the Lease, after its work has returned."""
     send(do, n, r)
     do.require(empties(r), "names_nobody")
     do.require(~guarded(n), "context_has_ended")
@@ -599,15 +599,15 @@ def no_write_of_a_former_leader(n: Candidate, k: Candidate, v: Version, x: Versi
 @election.picture(Candidate)
 def draw(view: View, n: object) -> str:
     """`renews for 3, last write 5 ago, has seen version 1 for 2`."""
-    phases = {renew_wait: "rests", renew: "renews", release: "gives up"}
+    phases = {renew_wait: "rests", renew: "renews", release: "steps down"}
     leads = [f"{word} for {view.value(timer, n)}" for phase, word in phases.items() if view.holds(phase, n)]
     held = [str(v) for v, k in view.those(holder) if k == n]
     parts = [
-        *(leads or ["does not lead"]),
+        *(leads or ["is not leader"]),
         f"last write {view.value(since_write, n)} ago",
-        f"has seen version {view.value(observed_version, n)} for {view.value(observed_age, n)}",
+        f"has observed version {view.value(observed_version, n)} for {view.value(observed_age, n)}",
         *([f"wrote versions {' '.join(held)}"] if held else []),
-        *([f"works with token {view.value(fencing_token, n)}"] if view.holds(working, n) else []),
+        *([f"is active with token {view.value(fencing_token, n)}"] if view.holds(working, n) else []),
     ]
     return ", ".join(parts)
 
@@ -659,7 +659,7 @@ election.sometimes(
 )
 election.sometimes(
     "handover",
-    "A leader releases the Lease after its work has returned, another acquires it at once and writes, and the first restarts.",
+    "A leader releases the Lease after its work has returned, another immediately acquires it and writes; the first restarts.",
     Script(
         (
             *takes(0, 0),
@@ -800,7 +800,7 @@ election.mutant(
 for guard, because in {
     "lease_update.names_sender": "distinguishes updates from releases; a release that was applied as a renewal would be harmless",
     "elector_renewed.awaited": "a leader may wait after any timely response, as its time limit counts from the last write",
-    "elector_stop.leads": "a candidate that does not lead has no context to end",
+    "elector_stop.leads": "a candidate that is not leader has no context to end",
     "elector_release.new_request": "each request is sent once; a repeated one could not be applied",
     "elector_release.context_has_ended": "implied by work_has_returned; client-go releases before it ends the context",
     "elector_release.names_nobody": "distinguishes releases from updates; the holder may also renew",

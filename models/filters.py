@@ -71,7 +71,7 @@ def bind(do: Action, p: Pod, n: Node) -> None:
 
 @filters.action
 def remove(do: Action, p: Pod) -> None:
-    """A pod ends, or is removed. One that is only terminating still occupies its node."""
+    """A pod terminates, or is removed. One that is only terminating still occupies its node."""
     do.remove(bound, p, ANY)
 
 

@@ -36,7 +36,7 @@ OWN_WRITES = "the controller has observed the pods that it has created (replica_
 created = job.relation("created", Pod)
 works_on = job.relation("works_on", Pod, Task, says="the pod was created for the task")
 runs_in = job.relation("runs_in", Pod, Lane)
-active = job.relation("active", Pod, says="it has not ended, and is not being deleted")
+active = job.relation("active", Pod, says="it has not finished, and is not being deleted")
 succeeded = job.relation("succeeded", Pod)
 tracked = job.relation("tracked", Pod, says="it has the finalizer batch.kubernetes.io/job-tracking")
 listed = job.relation("listed", Pod, says="it is in status.uncountedTerminatedPods.succeeded")

@@ -46,8 +46,8 @@ deleting = kubelets.relation("deleting", Pod, says="the pod has a deletionTimest
 
 # ---- kubelets
 
-sees = kubelets.relation("sees", Kubelet, Pod, says="the kubelet's cache shows the pod")
-stopped = kubelets.relation("stopped", Kubelet, Pod, says="the kubelet remembers that it has stopped the containers for good")
+sees = kubelets.relation("sees", Kubelet, Pod, says="the kubelet's cache contains the pod")
+stopped = kubelets.relation("stopped", Kubelet, Pod, says="the kubelet remembers that it has stopped the containers permanently")
 runs = kubelets.relation("runs", Kubelet, Pod, says="containers of the pod run on the node")
 
 kubelets.init("store", forall(Pod, Kubelet, lambda p, k: ~created(p) & ~removed(p) & ~deleting(p) & ~bound(p, k)))
@@ -86,7 +86,7 @@ def delete(do: Action, p: Pod) -> None:
 
 @kubelets.action
 def remove_unbound(do: Action, p: Pod) -> None:
-    """A pod that is not bound is removed at once."""
+    """A pod that is not bound is removed immediately."""
     do.require(forall(Kubelet, lambda k: ~bound(p, k)), "not_bound")
     do.require(present(p), "exists")
     do.add(removed, p)
@@ -105,7 +105,7 @@ def confirm(do: Action, k: Kubelet, p: Pod) -> None:
 
 @kubelets.action
 def observe(do: Action, k: Kubelet, p: Pod) -> None:
-    """The kubelet sees a pod that is bound to its node, in a list or watch that is no older than its confirmations."""
+    """The kubelet observes a pod that is bound to its node, in a list or watch that is no older than its confirmations."""
     do.require(bound(p, k), "bound")
     do.require(~removed(p), "exists")
     do.add(sees, k, p)
@@ -121,7 +121,7 @@ def run(do: Action, k: Kubelet, p: Pod) -> None:
 
 @kubelets.action
 def stop(do: Action, k: Kubelet, p: Pod) -> None:
-    """The kubelet stops the containers of a pod for good, because it is deleted or has ended."""
+    """The kubelet stops the containers of a pod permanently, because it is deleted or has terminated."""
     do.remove(runs, k, p)
     do.add(stopped, k, p)
 
@@ -219,7 +219,7 @@ def force_delete(do: Action, p: Pod) -> None:
 
 kubelets.mutant(
     "forced_deletion",
-    "A user forces the deletion of a pod whose node cannot be reached. The replacement runs beside it.",
+    "A user forces the deletion of a pod whose node cannot be reached. The replacement runs at the same time.",
     breaks="one_running_pod_per_identity",
     actions=[force_delete],
     script=Script((*begin(0, 0), "force_delete", *begin(1, 1)), one),

@@ -47,7 +47,7 @@ class Lease(Element):
 
 
 class Keepalive(Element):
-    """A keepalive request for a lease, and its answer."""
+    """A keepalive request for a lease, and its response."""
 
 
 class Passage(Element):
@@ -56,7 +56,7 @@ class Passage(Element):
 
 lease = Specification(
     "lease",
-    "Leases end only when they have expired at the current leader, and answers to keepalives are honest.",
+    "Leases end only when they have expired at the current leader, and responses to keepalives are honest.",
     (Member, Term, Lease, Keepalive, Passage, Real),
     universes=(
         {"member": 1, "term": 1, "lease": 1, "keepalive": 1, "passage": 1},
@@ -66,8 +66,8 @@ lease = Specification(
 
 LEASE_API = "etcd.io, API guarantees, Lease"
 CLOCKS = "no member's clock runs more than clock_ratio times as fast as real time"
-CONSENSUS = "what a leader proposes after a newer term has begun is never committed (leader_completeness of raft.py)"
-READ_INDEX = "a leader that a quorum confirms led when it asked (linearizable_reads of reads.py)"
+CONSENSUS = "what a leader proposes after a newer term has started is never committed (leader_completeness of raft.py)"
+READ_INDEX = "a leader that a quorum confirms was leader when it sent the request (linearizable_reads of reads.py)"
 After = Callable[[Any], Any]
 
 # ---- rigid symbols
@@ -126,8 +126,8 @@ revoked_when_ensured = lease.relation(
 checkpointed_meanwhile = lease.relation(
     "checkpointed_meanwhile", Keepalive, says="the leader has made a checkpoint since that moment"
 )
-renewed = lease.relation("renewed", Member, Term, Keepalive, says="the answer is the time to live")
-not_found = lease.relation("not_found", Member, Term, Keepalive, says="the answer is that there is no such lease")
+renewed = lease.relation("renewed", Member, Term, Keepalive, says="the response is the time to live")
+not_found = lease.relation("not_found", Member, Term, Keepalive, says="the response is that there is no such lease")
 
 # ---- locks
 
@@ -253,7 +253,7 @@ def end(do: Action, t: Term, x: Lease) -> None:
 
 @lease.action
 def revoke(do: Action, m: Member, t: Term, x: Lease) -> None:
-    """A client gives up a lease."""
+    """A client revokes a lease."""
     append(do, m, t)
     end(do, t, x)
 
@@ -370,7 +370,7 @@ def renew(do: Action, m: Member, t: Term, a: Keepalive) -> None:
 
 @lease.action
 def answer_not_found(do: Action, m: Member, t: Term, a: Keepalive) -> None:
-    """The answer is that there is no such lease."""
+    """The response is that there is no such lease."""
     answer(do, m, t, a)
     do.require(~has(m, lease_of(a)), "has_no_lease")
     do.add(not_found, m, t, a)
@@ -390,7 +390,7 @@ def take_lock(do: Action, x: Lease) -> None:
 
 @lease.action
 def stop_work(do: Action, x: Lease) -> None:
-    """A client has finished, or has noticed that its lease is gone."""
+    """A client has finished, or has noticed that its lease has expired or was revoked."""
     do.remove(working, x)
 
 
@@ -399,7 +399,7 @@ def stop_work(do: Action, x: Lease) -> None:
 
 @lease.invariant
 def one_leader(m: Member, k: Member, t: Term, u: Term) -> Formula:
-    """A term has one leader, and a member leads one term at a time."""
+    """A term has one leader, and a member is leader in one term at a time."""
     return ((elected(m, t) & elected(k, t)) >> (m == k)) & ((leader(m, t) & leader(m, u)) >> (t == u))
 
 
@@ -508,13 +508,13 @@ def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
 
 @lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, CONSENSUS, READ_INDEX))
 def keepalive_is_honest(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
-    """A client that is answered a time to live has it, counted from the moment at which the leader was confirmed."""
+    """A client that receives a time to live has it, counted from the moment at which the leader was confirmed."""
     return (renewed(m, t, a) & expired_in(lease_of(a), u)) >> outlived(lease_of(a), since_ensured(a))
 
 
 @lease.invariant(source="etcd#7029", assumes=(CONSENSUS, READ_INDEX))
 def no_renew_after_revoke(m: Member, t: Term, a: Keepalive) -> Formula:
-    """A keepalive that is requested after the lease was revoked is never answered a time to live."""
+    """A keepalive that is requested after the lease was revoked never gets a time to live."""
     return renewed(m, t, a) >> (~revoked_when_asked(a) & ~revoked_when_ensured(a))
 
 
@@ -550,7 +550,7 @@ def draw_lease(view: View, x: object) -> str:
         *([f"checkpoint {view.value(remaining_ttl, x)}"] if view.value(remaining_ttl, x) else []),
         *(["revoked"] if view.holds(revoked, x) else []),
         *(["has the lock"] if view.holds(owns_lock, x) else []),
-        *(["its client works"] if view.holds(working, x) else []),
+        *(["its client is active"] if view.holds(working, x) else []),
     ]
     return ", ".join(parts)
 
@@ -626,7 +626,7 @@ lease.sometimes(
 )
 lease.sometimes(
     "late_answer",
-    "A leader is confirmed, is deposed, and answers when the newer one has been promoted.",
+    "A leader is confirmed, is deposed, and responds when the newer one has been promoted.",
     Script(
         (
             *[*leads(0, 0), *grants(0, 0, 1), ("ask", {"a": 0}), ("ensure_leadership", {"a": 0}), *leads(1, 1)],
@@ -638,7 +638,7 @@ lease.sometimes(
 )
 lease.sometimes(
     "two_at_work",
-    "A client does not notice that its lease has expired and works on, while another has the lock.",
+    "A client does not notice that its lease has expired and stays active, while another has the lock.",
     Script((*leads(0, 0), *grants(0, 0), ("take_lock", {"x": 0}), *expires, *grants(1), ("take_lock", {"x": 1})), pair),
     exists(Lease, lambda x, y: (x != y) & working(x) & working(y)),
 )
@@ -687,7 +687,7 @@ lease.mutant(
 )
 lease.mutant(
     "etcd_12528",
-    "A leader answers keepalives without a quorum, although the lease has expired at a newer one.",
+    "A leader serves keepalives without a quorum, although the lease has expired at a newer one.",
     breaks="keepalive_is_honest",
     without=["ensure_leadership.quorum_confirms", "renew.applied_revocations"],
     script=Script(
@@ -697,7 +697,7 @@ lease.mutant(
 )
 lease.mutant(
     "keepalive_at_a_former_leader",
-    "A leader answers keepalives without a quorum, although a client has revoked the lease at a newer one.",
+    "A leader serves keepalives without a quorum, although a client has revoked the lease at a newer one.",
     breaks="no_renew_after_revoke",
     without=["ensure_leadership.quorum_confirms", "renew.applied_revocations"],
     script=Script((*deposed, ("revoke", {"m": 1}), *keeps_alive(0, 0)), {**pair, "lease": 1, "keepalive": 1}),
@@ -753,7 +753,7 @@ lease.mutant(
 
 for guard, because in {
     "promote.applied_grants": "a lease whose grant is applied later gets its whole time to live then",
-    "promote.applied_revocations": "answers wait for them, and a second revocation changes nothing",
+    "promote.applied_revocations": "responses wait for them, and a second revocation changes nothing",
     "grant.no_newer_leader": "a member counts from when it applies the grant, whichever leader has proposed it",
     "revoke.not_revoked": "a second revocation changes nothing",
     "propose_expired.leadership_is_ensured": "proposed_in_own_term has the same effect; etcd has only this guard",
@@ -763,7 +763,7 @@ for guard, because in {
     "clear_checkpoint.is_leader": "without a checkpoint a lease lives longer, whichever member has cleared it",
     "clear_checkpoint.no_newer_leader": "without a checkpoint a lease lives longer, whichever member has cleared it",
     "renew.applied_grants": "has_lease implies it",
-    "answer_not_found.is_primary": "a leader that was confirmed may answer that there was no such lease, even if deposed",
+    "answer_not_found.is_primary": "a leader that was confirmed may respond that there was no such lease, even if deposed",
     "answer_not_found.applied_revocations": "a lease that the member does not know may be revoked, or not granted",
     "take_lock.lives": "a revoked lease does not count as owner",
 }.items():

@@ -95,7 +95,7 @@ since_contact = lease_reads.function(
     Node,
     Node,
     to=Real,
-    says="the time, by the leader's clock, since it sent the heartbeat that the other member has answered",
+    says="the time, by the leader's clock, since it sent the heartbeat that the other member has acknowledged",
 )
 
 # ---- messages
@@ -279,13 +279,13 @@ def acked_was_sent(k: Node, m: Heartbeat) -> Formula:
 
 @lease_reads.invariant
 def heard_after_sending(k: Node, m: Heartbeat) -> Formula:
-    """A member that has answered a heartbeat got a message from a leader after it was sent."""
+    """A member that has acknowledged a heartbeat got a message from a leader after it was sent."""
     return heartbeat_acked(k, m) >> (since_heard(k) <= clock_ratio * since_sent(m))
 
 
 @lease_reads.invariant
 def no_vote_after_answer(k: Node, m: Heartbeat, u: Term) -> Formula:
-    """A member that has answered a heartbeat does not vote in a newer term for an election timeout after it was sent."""
+    """A member that has acknowledged a heartbeat does not vote in a newer term for an election timeout after it was sent."""
     late = election_timeout <= clock_ratio * since_sent(m)
     return (heartbeat_acked(k, m) & (heartbeat_term(m) < u) & voted(k, u)) >> late
 
@@ -325,7 +325,7 @@ def draw(view: View, n: object) -> str:
         *([f"voted in {', '.join(map(str, view.those(voted, n)))}"] if view.those(voted, n) else []),
         *([f"leader in {', '.join(map(str, view.those(leader, n)))}"] if view.those(leader, n) else []),
         f"heard {view.value(since_heard, n)} ago",
-        *[f"sent {view.value(since_contact, n, k)} ago what {k} has answered" for k in view.those(contacted, n)],
+        *[f"sent {view.value(since_contact, n, k)} ago what {k} has acknowledged" for k in view.those(contacted, n)],
     ]
     return ", ".join(parts)
 
@@ -374,13 +374,13 @@ lease_reads.sometimes(
 )
 lease_reads.sometimes(
     "newer_leader_after_lease",
-    "A newer leader is elected after the lease of the previous one has ended, which does not know of it.",
+    "A newer leader is elected after the lease of the previous one has expired, which does not know of it.",
     Script((*elects(0, 0, 1), *hears(0, 1), *trusts(0, 1), *time, *elects(1, 1, 2)), three, two_of_three & equal_clocks),
     two_lead & exists(Node, lambda n, k: contacted(n, k)),
 )
 lease_reads.sometimes(
     "slow_leader",
-    "The clock of a leader runs more slowly than that of its follower, which votes when the lease has just ended.",
+    "The clock of a leader runs more slowly than that of its follower, which votes when the lease has just expired.",
     Script(
         (*elects(0, 0, 1), *hears(0, 1), *trusts(0, 1), *time, *elects(1, 1, 2)),
         three,
@@ -439,7 +439,7 @@ lease_reads.mutant(
 )
 lease_reads.mutant(
     "clocks_of_any_rate",
-    "The clock of a leader may stand still.",
+    "The clock of a leader may stop.",
     breaks="no_newer_leader_during_lease",
     axioms=[
         Axiom(
@@ -481,7 +481,7 @@ lease_reads.mutant(
 )
 lease_reads.mutant(
     "protection_ends_with_a_restart",
-    "A member answers a leader, restarts, and votes for another.",
+    "A member responds to a leader, restarts, and votes for another.",
     breaks="no_newer_leader_during_lease",
     actions=[restart_forgetting],
     script=Script(

@@ -145,7 +145,7 @@ history = membership.relation(
     "history", Term, Entry, ghost=True, says="the entry is in the log of the term's leader, at any time of its reign"
 )
 missed = membership.relation(
-    "missed", Term, Term, Entry, ghost=True, says="some leader after the first term, up to the second, began without the entry"
+    "missed", Term, Term, Entry, ghost=True, says="some leader after the first term, up to the second, started without the entry"
 )
 chosen = membership.relation("chosen", Entry, ghost=True, says="the leader of its term has counted a quorum for it")
 chosen_by = membership.function("chosen_by", Entry, to=Quorum, ghost=True, says="that quorum")
@@ -399,7 +399,7 @@ def campaign(do: Action, n: Node, t: Term, t2: Term, z: Entry, d: Entry, x: Entr
 
 @membership.action
 def request_votes(do: Action, n: Node, t: Term, z: Entry) -> None:
-    """The candidate requests votes once its term is stored. It may have given up the campaign by then."""
+    """The candidate requests votes once its term is stored. It may have abandoned the campaign by then."""
     do.require(campaigned(n, t, z), "has_campaigned")
     do.require(stored_current(n, t), "written")
     do.add(vote_requested, n, t, z)
@@ -458,7 +458,7 @@ def become_leader(do: Action, n: Node, t: Term, z: Entry, d: Entry, q: Quorum, b
 
 @membership.action
 def step_down(do: Action, n: Node, t: Term) -> None:
-    """A member gives up its campaign, or its leadership, for the rest of the term."""
+    """A member steps down as candidate or leader for the rest of the term."""
     do.remove(candidate, n, t)
     do.remove(leader, n, t)
 
@@ -974,7 +974,7 @@ def chosen_quorum_intersects(e: Entry, d: Entry, r: Quorum) -> Formula:
 
 @membership.invariant
 def chosen_is_never_missed(e: Entry, t: Term) -> Formula:
-    """No leader of a later term begins without an entry that was chosen."""
+    """No leader of a later term starts without an entry that was chosen."""
     return chosen(e) >> ~missed(term(e), t, e)
 
 

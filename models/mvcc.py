@@ -94,7 +94,7 @@ changed = mvcc.relation("changed", Revision, Key, says="its transaction of this 
 
 # ---- the member
 
-current_revision = mvcc.function("current_revision", to=Revision, says="the revision of the last transaction that has ended")
+current_revision = mvcc.function("current_revision", to=Revision, says="the revision of the last transaction that has finished")
 compact_revision = mvcc.function(
     "compact_revision", to=Revision, says="reads and watches below it get ErrCompacted; stored immediately"
 )
@@ -119,14 +119,14 @@ stored_revision = mvcc.function("stored_revision", to=Revision, says="the revisi
 read_found = mvcc.relation(
     "read_found", Revision, Key, Revision, says="a read at the first revision has found the record of the second"
 )
-told_revision = mvcc.relation("told_revision", Revision, says="an answer to a client has carried this revision")
+told_revision = mvcc.relation("told_revision", Revision, says="a response to a client has carried this revision")
 
 # ---- history
 
-floor = mvcc.function("floor", Key, to=Revision, ghost=True, says="the newest record that others were removed for")
+floor = mvcc.function("floor", Key, to=Revision, ghost=True, says="the latest record that others were removed for")
 stored_floor = mvcc.function("stored_floor", Key, to=Revision, ghost=True, says="the same for the stored records")
 compared = mvcc.relation(
-    "compared", Key, Revision, ghost=True, says="the newest change of the key that a compare of the transaction has seen"
+    "compared", Key, Revision, ghost=True, says="the latest change of the key that a compare of the transaction has read"
 )
 swapped = mvcc.relation(
     "swapped",
@@ -134,7 +134,7 @@ swapped = mvcc.relation(
     Revision,
     Revision,
     ghost=True,
-    says="a compare has seen the first change, and its transaction has made the second",
+    says="a compare has read the first change, and its transaction has made the second",
 )
 read_absent = mvcc.relation(
     "read_absent",
@@ -142,7 +142,7 @@ read_absent = mvcc.relation(
     Key,
     Revision,
     ghost=True,
-    says="a read has not found the key, whose newest change was this deletion, if any",
+    says="a read has not found the key, whose latest change was this deletion, if any",
 )
 
 # ---- definitions
@@ -285,7 +285,7 @@ def txn_delete(do: Action, k: Key, p: Revision, r: Revision) -> None:
 
 @mvcc.action
 def txn_end(do: Action, r: Revision) -> None:
-    """The transaction ends: the store has its revision."""
+    """The transaction finishes: the store has its revision."""
     do.require(writing(r), "in_transaction")
     do.require(exists(Key, lambda k: record(r, k)), "changes_something")
     do.remove(writing, r)
@@ -295,7 +295,7 @@ def txn_end(do: Action, r: Revision) -> None:
 
 @mvcc.action
 def txn_end_unchanged(do: Action, r: Revision) -> None:
-    """A transaction without changes ends: the next one gets its revision."""
+    """A transaction without changes finishes: the next one gets its revision."""
     do.require(writing(r), "in_transaction")
     do.require(forall(Key, lambda k: ~record(r, k)), "changes_nothing")
     do.remove(writing, r)
@@ -329,7 +329,7 @@ def read_nothing(do: Action, r: Revision, k: Key, p: Revision) -> None:
 
 @mvcc.action
 def tell_revision(do: Action) -> None:
-    """The header of a linearizable answer carries the revision: the member has applied all committed entries."""
+    """The header of a linearizable response carries the revision: the member has applied all committed entries."""
     do.require(applied_revision() == last_revision(), "log_is_replayed")
     do.add(told_revision, current_revision())
 
@@ -362,7 +362,7 @@ def compact(do: Action, r: Revision) -> None:
 
 @mvcc.action
 def compact_index(do: Action, k: Key, p: Revision) -> None:
-    """The index determines the record of a key that must stay: the newest one at the compact revision or before."""
+    """The index determines the record of a key that must stay: the latest one at the compact revision or before."""
     do.require(newest(compact_revision(), k, p), "newest")
     do.set(keep, lambda j, s: ite(j == k, s == p, keep(j, s)))
 
@@ -443,7 +443,7 @@ def revisions_are_ordered(k: Key) -> Formula:
 
 @mvcc.invariant
 def changes_are_past(r: Revision, k: Key) -> Formula:
-    """A change is made by a transaction that has ended, or by the current one."""
+    """A change is made by a transaction that has finished, or by the current one."""
     return changed(r, k) >> ((revision_0 < r) & ((r <= last_revision()) | writing(r)))
 
 
@@ -532,7 +532,7 @@ def revisions_go_on(r: Revision, after: After) -> Formula:
 
 @mvcc.step(source=GUARANTEES, assumes=(ONE_LOG, DURABLE_LOG))
 def committed_changes_stay(r: Revision, k: Key, after: After) -> Formula:
-    """The changes of a revision are final once its transaction has ended, and none is added."""
+    """The changes of a revision are final once its transaction has finished, and none is added."""
     ended = r <= last_revision()
     return ended >> (iff(after(changed(r, k)), changed(r, k)) & (changed(r, k) >> same_contents(r, k, after)))
 
@@ -545,14 +545,14 @@ def append_only(r: Revision, k: Key, after: After) -> Formula:
 
 @mvcc.invariant(source="etcd#17780", assumes=(DURABLE_LOG,))
 def told_revision_never_falls(r: Revision) -> Formula:
-    """After the log is replayed, the current revision is not below any that an answer has carried."""
+    """After the log is replayed, the current revision is not below any that a response has carried."""
     known = told_revision(r) >> (r <= last_revision())
     return known & ((told_revision(r) & (applied_revision() == last_revision())) >> (r <= current_revision()))
 
 
 @mvcc.step(source=GUARANTEES)
 def told_revisions_go_on(r: Revision, s: Revision, after: After) -> Formula:
-    """A linearizable answer carries no lower revision than an earlier one."""
+    """A linearizable response carries no lower revision than an earlier one."""
     return (told_revision(s) & ~told_revision(r) & after(told_revision(r))) >> (s <= r)
 
 
@@ -616,27 +616,27 @@ def deletes_what_exists(r: Revision, k: Key, p: Revision, after: After) -> Formu
 
 @mvcc.invariant
 def compared_is_newest(k: Key, m: Revision, s: Revision, r: Revision) -> Formula:
-    """The change that a compare has seen is the newest one of the key before the transaction."""
+    """The change that a compare has read is the latest one of the key before the transaction."""
     unchanged = ((m < s) & (s <= last_revision())) >> ~changed(s, k)
     return (writing(r) & compared(k, m)) >> ((m <= last_revision()) & unchanged)
 
 
 @mvcc.invariant(source=GUARANTEES, assumes=(ONE_LOG,))
 def compare_and_swap(k: Key, m: Revision, r: Revision, s: Revision) -> Formula:
-    """No other change of the key lies between the one that a compare has seen and the one that its transaction makes."""
+    """No other change of the key lies between the one that a compare has read and the one that its transaction makes."""
     return swapped(k, m, r) >> (changed(r, k) & (m < r) & (((m < s) & (s < r)) >> ~changed(s, k)))
 
 
 @mvcc.invariant(source=GUARANTEES)
 def read_sees_what_was_committed(r: Revision, k: Key, p: Revision, s: Revision) -> Formula:
-    """A read at a revision finds the newest change of the key up to that revision."""
+    """A read at a revision finds the latest change of the key up to that revision."""
     past = (p <= r) & (r <= last_revision()) & changed(p, k) & ~tombstone(p, k)
     return read_found(r, k, p) >> (past & (((p < s) & (s <= r)) >> ~changed(s, k)))
 
 
 @mvcc.invariant(source=GUARANTEES)
 def read_misses_nothing(r: Revision, k: Key, p: Revision, s: Revision) -> Formula:
-    """If a read at a revision does not find a key, its newest change up to that revision is a deletion, or there is none."""
+    """If a read at a revision does not find a key, its latest change up to that revision is a deletion, or there is none."""
     deleted = changed(p, k) & tombstone(p, k) & (p <= r)
     return read_absent(r, k, p) >> (
         (r <= last_revision()) & ((p == revision_0) | deleted) & (((p < s) & (s <= r)) >> ~changed(s, k))
@@ -780,7 +780,7 @@ def backend_commit_without_index(do: Action) -> None:
 
 
 def restart_from_records(do: Action, r: Revision) -> None:
-    """The current revision is that of the newest record, whatever compaction was scheduled."""
+    """The current revision is that of the latest record, whatever compaction was scheduled."""
     do.require(forall(Revision, Key, lambda s, k: stored_record(s, k) >> (s <= r)), "all_records")
     do.require((r == revision_0) | exists(Key, lambda k: stored_record(r, k)), "not_more")
     lose(do, r)
@@ -840,14 +840,14 @@ mvcc.mutant(
 )
 mvcc.mutant(
     "etcd_14370",
-    "Answers are sent before the log is on disk: after a crash the revision is given to another transaction.",
+    "Responses are sent before the log is on disk: after a crash the revision is given to another transaction.",
     breaks="told_revision_never_falls",
     actions=[restart_without_log],
     script=Script((*txn(1, "txn_put_new"), "tell_revision", "restart_without_log"), one_key),
 )
 mvcc.mutant(
     "revision_used_twice",
-    "A new transaction begins before the log is replayed, at a revision that was used already.",
+    "A new transaction starts before the log is replayed, at a revision that was used already.",
     breaks="read_at_revision_is_stable",
     without=["txn_begin.log_is_replayed"],
     script=Script(
@@ -901,7 +901,7 @@ mvcc.mutant(
 )
 mvcc.mutant(
     "read_of_compacted",
-    "A read below the compact revision is answered from the remaining records.",
+    "A read below the compact revision is served from the remaining records.",
     breaks="read_misses_nothing",
     without=["read_nothing.not_compacted"],
 )
@@ -909,10 +909,10 @@ mvcc.mutant(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "txn_begin.one_at_a_time": "there is only one next revision, so two transactions that have begun would be the same",
-    "txn_compare.in_transaction": "earlier compares are cleared when a transaction begins",
-    "txn_compare_absent.in_transaction": "earlier compares are cleared when a transaction begins",
-    "txn_compare.not_deleted": "it only separates this action from txn_compare_absent: the tombstone is the newest change, too",
+    "txn_begin.one_at_a_time": "there is only one next revision, so two transactions that have started would be the same",
+    "txn_compare.in_transaction": "earlier compares are cleared when a transaction starts",
+    "txn_compare_absent.in_transaction": "earlier compares are cleared when a transaction starts",
+    "txn_compare.not_deleted": "it only separates this action from txn_compare_absent: the tombstone is the latest change, too",
     "txn_end_unchanged.in_transaction": "without a transaction, the action changes nothing",
     "compact_remove.record": "removing a record again changes nothing",
     "compact_remove_tombstone.record": "removing a record again changes nothing",

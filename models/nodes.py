@@ -35,14 +35,14 @@ nodes = Specification(
     universes=({"node": 1, "renewal": 1, "passage": 1}, {"node": 1, "renewal": 2, "passage": 2}),
 )
 
-DELAY = "while a controller leads, its watch shows a renewal within `delay`"
+DELAY = "while a controller is leader, its watch delivers a renewal within `delay`"
 After = Callable[[Any], Any]
 zero = number(0)
 
 # ---- configuration
 
 grace = nodes.constant("grace", Real, "node-monitor-grace-period")
-delay = nodes.constant("delay", Real, "the maximal time from a renewal until the controller sees it")
+delay = nodes.constant("delay", Real, "the maximal time from a renewal until the controller observes it")
 node = nodes.function("node", Renewal, to=Node, rigid=True)
 length = nodes.function("length", Passage, to=Real, rigid=True)
 nodes.axiom(
@@ -53,9 +53,9 @@ nodes.axiom(
 
 stored = nodes.relation("stored", Renewal)
 age = nodes.function("age", Renewal, to=Real, says="the time since the renewal was stored")
-leads = nodes.relation("leads", says="a controller leads")
-seen = nodes.relation("seen", Renewal, says="the controller has seen the renewal, or has begun to lead after it")
-silence = nodes.function("silence", Node, to=Real, says="the time since the controller has seen a renewal, or has begun to lead")
+leads = nodes.relation("leads", says="a controller is leader")
+seen = nodes.relation("seen", Renewal, says="the controller has observed the renewal, or became leader after it")
+silence = nodes.function("silence", Node, to=Real, says="the time since the controller has observed a renewal, or became leader")
 evicted = nodes.relation("evicted", Node, says="the node is tainted with NoExecute")
 wronged = nodes.relation("wronged", Node, ghost=True, says="the node was evicted, although it had renewed its Lease in time")
 
@@ -68,7 +68,7 @@ nodes.init("nodes", ~leads() & forall(Node, lambda n: ~evicted(n) & ~wronged(n))
 
 @nodes.action
 def time_passes(do: Action, p: Passage) -> None:
-    """All ages grow. While a controller leads, no renewal stays unseen for longer than `delay`."""
+    """All ages grow. While a controller is leader, no renewal stays unobserved for longer than `delay`."""
     unseen = forall(Renewal, lambda r: (stored(r) & ~seen(r)) >> (age(r) + length(p) <= delay))
     do.require(~leads() | unseen, "seen_in_time")
     do.set(age, lambda r: age(r) + length(p))
@@ -85,7 +85,7 @@ def renew(do: Action, r: Renewal) -> None:
 
 @nodes.action
 def observe(do: Action, r: Renewal) -> None:
-    """The controller sees a renewal, and starts its timer for the node again."""
+    """The controller observes a renewal, and starts its timer for the node again."""
     do.require(stored(r), "stored")
     do.add(seen, r)
     do.assign(silence, (node(r),), zero)
@@ -112,7 +112,7 @@ def renewed_in_time(r: Renewal, n: Node) -> Formula:
 
 @nodes.action
 def evict(do: Action, n: Node) -> None:
-    """The controller has seen no renewal during the grace period, and evicts the pods of the node."""
+    """The controller has observed no renewal during the grace period, and evicts the pods of the node."""
     do.require(leads(), "leads")
     do.require(grace <= silence(n), "grace_period")
     do.add(evicted, n)
@@ -142,7 +142,7 @@ def unseen_are_recent(r: Renewal) -> Formula:
 
 @nodes.step(source="KEP-589; node_lifecycle_controller.go", strength=Strength.VIEW_RELATIVE)
 def evicted_was_silent(r: Renewal, after: After) -> Formula:
-    """The controller evicts a node only if it has seen no renewal during the grace period."""
+    """The controller evicts a node only if it has observed no renewal during the grace period."""
     return (~evicted(node(r)) & after(evicted(node(r))) & seen(r)) >> (grace <= age(r))
 
 
@@ -159,8 +159,10 @@ def no_healthy_node_is_evicted(n: Node) -> Formula:
 def draw(view: View, n: object) -> str:
     """`silent for 41, renewed 3 ago, not seen, evicted`."""
     renewals = [r for r in view.all(Renewal) if view.value(node, r) == n and view.holds(stored, r)]
-    ages = [f"renewed {view.value(age, r)} ago{'' if view.holds(seen, r) else ', not seen'}" for r in renewals]
-    return ", ".join([f"silent for {view.value(silence, n)}", *ages, *(["evicted"] if view.holds(evicted, n) else [])])
+    ages = [f"renewed {view.value(age, r)} ago{'' if view.holds(seen, r) else ', not observed'}" for r in renewals]
+    return ", ".join(
+        [f"no renewal observed for {view.value(silence, n)}", *ages, *(["evicted"] if view.holds(evicted, n) else [])]
+    )
 
 
 # ---- witnesses and mutants
@@ -183,7 +185,7 @@ def start_from_record(do: Action) -> None:
 
 nodes.mutant(
     "kubernetes_32510",
-    "A new leader evicts nodes that have renewed their Leases while nobody led.",
+    "A new leader evicts nodes that have renewed their Leases while there was no leader.",
     breaks="no_healthy_node_is_evicted",
     actions=[start_from_record],
     script=Script(("start", "stop", "time_passes", "renew", "time_passes", "start_from_record", "evict"), one),
@@ -197,7 +199,7 @@ nodes.mutant(
 )
 nodes.mutant(
     "no_grace_period",
-    "The controller evicts a node that has renewed its Lease in time, as it has seen.",
+    "The controller evicts a node that has renewed its Lease in time, as it has observed.",
     breaks="evicted_was_silent",
     without=["evict.grace_period"],
     script=Script(("start", "renew", "observe", "evict"), one),

@@ -49,7 +49,7 @@ orphaning = ownership.relation("orphaning", Object, says="the object is being de
 read = ownership.relation("read", Client, Object, Object, says="the second object was an owner of the first one when it was read")
 read_control = ownership.relation("read_control", Client, Object, Object, says="... and its controller")
 unchanged = ownership.relation("unchanged", Client, Object, says="the object has the version that the client has read")
-absent = ownership.relation("absent", Client, Object, says="the API server has answered that there is no such object")
+absent = ownership.relation("absent", Client, Object, says="the API server has responded that there is no such object")
 
 # ---- history
 
@@ -111,7 +111,7 @@ def remove(do: Action, o: Object) -> None:
 
 @ownership.action
 def delete(do: Action, o: Object) -> None:
-    """An object is deleted in the background: it is removed at once."""
+    """An object is deleted in the background: it is removed immediately."""
     remove(do, o)
 
 
@@ -293,7 +293,7 @@ ownership.mutant(
 )
 ownership.mutant(
     "never_owned",
-    "The garbage collector takes an object without owners for one whose owners are gone.",
+    "The garbage collector takes an object without owners for one whose owners are deleted.",
     breaks="only_owned_are_collected",
     without=["collect.has_owner"],
     script=Script(("create", "get", "collect"), two),

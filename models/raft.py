@@ -334,7 +334,7 @@ def grant_pre_vote(do: Action, n: Node, t: Term, c: Node, t2: Term, i: Index, u:
 
 @raft.action
 def campaign_after_pre_vote(do: Action, n: Node, t: Term, t2: Term, i: Index, u: Term, q: Quorum) -> None:
-    """A member with pre-votes of a quorum campaigns. As in etcd, late grants for its present term count too."""
+    """A member with pre-votes of a quorum campaigns. As in etcd, delayed grants for its present term count too."""
     begin_campaign(do, n, t, t2, i, u)
     do.require(forall(Node, lambda k: member(k, q) >> pre_vote_granted(k, t, n)), "quorum_of_pre_votes")
 
@@ -479,7 +479,7 @@ def receive_new_append(do: Action, n: Node, m: Append, i: Index) -> None:
 
 @raft.action
 def acknowledge_committed(do: Action, n: Node, m: Append, i: Index, by: Term, at: Index) -> None:
-    """The append begins before the member's commit index: the member acknowledges committed entries and ignores the message's."""
+    """The append starts before the member's commit index: the member acknowledges committed entries and ignores the message's."""
     do.require(append_sent(m), "sent")
     acknowledge_what_is_committed(do, n, append_term(m), i, by, at)
 
@@ -900,7 +900,7 @@ def every_commitment_is_justified(n: Node) -> Formula:
 
 @raft.step(source="Ongaro's thesis, section 9.6; section 3.10 for transfers", assumes=("PreVote is on at all members",))
 def no_disruption(n: Node, t: Term, t2: Term, after: After) -> Formula:
-    """With PreVote a member begins a term only if a quorum has granted it pre-votes for a term that is not below its present one,
+    """With PreVote a member starts a term only if a quorum has granted it pre-votes for a term that is not below its present one,
     or if the leader transfers its leadership to it."""
     begins = current(n, t) & after(current(n, t2)) & ~begun(t2) & after(begun(t2))
     quorum = exists(Quorum, lambda q: forall(Node, lambda k: member(k, q) >> pre_vote_granted(k, t, n)))

@@ -40,7 +40,7 @@ class Number(Element, ordered=True):
 
 reads = Specification(
     "reads",
-    "Reads see every write that was acknowledged before they were requested, and everything that earlier reads have seen.",
+    "Reads observe every write acknowledged before they were requested, and everything that earlier reads have observed.",
     (Node, Quorum, Read, Term, Index, Number),
     universes=(
         {"node": 2, "quorum": 2, "read": 1, "term": 2, "index": 2, "number": 1},
@@ -438,19 +438,19 @@ def answer_covers_writes(r: Read, i: Index, u: Term, j: Index) -> Formula:
 
 @reads.invariant(source=THESIS)
 def linearizable_reads(r: Read, i: Index, u: Term, j: Index) -> Formula:
-    """A read sees every write that was committed when it was requested."""
+    """A read observes every write that was committed when it was requested."""
     return (served(r, i) & due(r, u, j)) >> (j <= i)
 
 
 @reads.invariant
 def served_is_committed(r: Read, i: Index) -> Formula:
-    """A read sees only committed entries."""
+    """A read observes only committed entries."""
     return served(r, i) >> (asked(r) & was_committed(i))
 
 
 @reads.step(source=THESIS)
 def later_reads_see_no_less(r: Read, s: Read, i: Index, after: After) -> Formula:
-    """Entries that a read has seen are due for every read that is requested later."""
+    """Entries that a read has observed are due for every read that is requested later."""
     due_then = (i == index_0) | exists(Term, lambda t: after(due(r, t, i)))
     return (served(s, i) & ~asked(r)) >> (after(asked(r)) >> due_then)
 
@@ -469,7 +469,7 @@ def draw(view: View, n: object) -> str:
         *([f"leader in {', '.join(map(str, leads))}"] if leads else []),
         f"commit {commits_to[-1] if commits_to else '?'}",
         *[f"read {r} is number {x} of term {t} at {i}" for t, x, r, i in view.those(pending, n)],
-        *[f"has answered {x} in term {t}" for t, x in view.those(heartbeat_acked, n)],
+        *[f"has acknowledged {x} in term {t}" for t, x in view.those(heartbeat_acked, n)],
     ]
     return ", ".join(parts)
 
@@ -481,8 +481,8 @@ def draw_read(view: View, r: object) -> str:
     parts = [
         *(["asked"] if view.holds(asked, r) else []),
         *([f"due {', '.join(due_at)}"] if due_at else []),
-        *[f"answered {i}" for i in view.those(answered, r)],
-        *[f"has seen {i}" for i in view.those(served, r)],
+        *[f"confirmed at {i}" for i in view.those(answered, r)],
+        *[f"has observed {i}" for i in view.those(served, r)],
     ]
     return ", ".join(parts)
 
@@ -701,7 +701,7 @@ reads.mutant(
 )
 reads.mutant(
     "leader_after_restart",
-    "A leader restarts with a lower commit index, and continues to lead its term.",
+    "A leader restarts with a lower commit index, and stays leader in its term.",
     breaks="linearizable_reads",
     actions=[restart_as_leader],
     script=Script(

@@ -54,7 +54,7 @@ pod = replica_set.function("pod", Assignment, Replica, to=Pod, rigid=True, ghost
 
 # ---- the store
 
-wanted = replica_set.relation("wanted", Replica, says="there are as many of them as replicas, as the controller sees the spec")
+wanted = replica_set.relation("wanted", Replica, says="there are as many of them as replicas in the controller's cached spec")
 created = replica_set.relation("created", Pod)
 removed = replica_set.relation("removed", Pod)
 creating = replica_set.relation("creating", Pod, says="its creation was requested, and may yet be applied")
@@ -63,9 +63,9 @@ deleting = replica_set.relation("deleting", Pod, says="its deletion was requeste
 # ---- controllers
 
 leads = replica_set.relation("leads", Controller)
-sees = replica_set.relation("sees", Controller, Pod, says="the informer has shown the pod")
-sees_removed = replica_set.relation("sees_removed", Controller, Pod, says="the informer has shown that the pod is removed")
-expects = replica_set.relation("expects", Controller, Pod, says="it has created the pod, and not seen it yet")
+sees = replica_set.relation("sees", Controller, Pod, says="the informer has delivered the pod")
+sees_removed = replica_set.relation("sees_removed", Controller, Pod, says="the informer has delivered the pod's removal")
+expects = replica_set.relation("expects", Controller, Pod, says="it has created the pod, and not observed it yet")
 expects_removal = replica_set.relation("expects_removal", Controller, Pod, says="it has deleted the pod")
 
 # ---- history
@@ -134,7 +134,7 @@ def scale_down(do: Action, x: Replica) -> None:
 
 @replica_set.action
 def evict(do: Action, p: Pod) -> None:
-    """Somebody else removes a pod."""
+    """Another client removes a pod."""
     do.require(is_there(p), "exists")
     do.add(removed, p)
     do.add(evicted, p)
@@ -145,7 +145,7 @@ def evict(do: Action, p: Pod) -> None:
 
 @replica_set.action
 def start(do: Action, c: Controller) -> None:
-    """A new leader begins without expectations, with a consistent list."""
+    """A new leader starts without expectations, with a consistent list."""
     do.require(forall(Controller, lambda d: ~leads(d)), "no_other_leader")
     do.require(forall(Pod, lambda p: ~creating(p) & ~deleting(p)), "no_late_write")
     do.add(leads, c)
@@ -174,7 +174,7 @@ def create(do: Action, c: Controller, p: Pod, m: Assignment) -> None:
 
 @replica_set.action
 def delete_surplus(do: Action, c: Controller, p: Pod, m: Assignment) -> None:
-    """The controller sees more pods than replicas, and deletes one."""
+    """The controller observes more pods than replicas, and deletes one."""
     do.require(leads(c), "leads")
     do.require(relies_on(c, p), "sees_pod")
     do.require(at_least_replicas(lambda q: relies_on(c, q) & (q != p), m), "too_many_pods")
@@ -193,7 +193,7 @@ def reject(do: Action, c: Controller, p: Pod) -> None:
 
 @replica_set.action
 def observe(do: Action, c: Controller, p: Pod) -> None:
-    """The informer shows a pod, which may already be removed."""
+    """The informer delivers a pod, which may already be removed."""
     do.require(created(p), "created")
     do.add(sees, c, p)
     do.remove(expects, c, p)
@@ -201,7 +201,7 @@ def observe(do: Action, c: Controller, p: Pod) -> None:
 
 @replica_set.action
 def observe_removal(do: Action, c: Controller, p: Pod) -> None:
-    """The informer shows that a pod is removed."""
+    """The informer delivers the removal of a pod."""
     do.require(removed(p), "removed")
     do.add(sees_removed, c, p)
 
@@ -283,7 +283,12 @@ def draw(view: View, p: object) -> str:
     """`exists, seen by c1`."""
     marks = {"creation requested": creating, "created": created, "deletion requested": deleting, "removed": removed}
     state = [word for word, relation in marks.items() if view.holds(relation, p)]
-    knows = {"seen": sees, "expected": expects, "seen to be removed": sees_removed, "expected to be removed": expects_removal}
+    knows = {
+        "observed": sees,
+        "expected": expects,
+        "observed as removed": sees_removed,
+        "expected to be removed": expects_removal,
+    }
     known = [f"{word} by {c}" for word, relation in knows.items() for c in view.all(Controller) if view.holds(relation, c, p)]
     return ", ".join([*state, *known]) if state else ""
 
@@ -348,7 +353,7 @@ def relist_removed(do: Action, c: Controller, p: Pod) -> None:
 
 replica_set.mutant(
     "kubernetes_41675",
-    "A new leader has no expectations, and does not see the pod of its predecessor.",
+    "A new leader has no expectations, and does not observe the pod of its predecessor.",
     breaks="no_surplus_pods",
     actions=[start_with_any_list],
     script=Script((*first, "apply_creation", "stop", ("start_with_any_list", {"c": 1}), *second), one),
@@ -362,7 +367,7 @@ replica_set.mutant(
 )
 replica_set.mutant(
     "kubernetes_67998",
-    "The informer goes back in time, and no longer shows a pod that the controller has stopped to expect.",
+    "The informer goes back in time, and no longer contains a pod that the controller has stopped to expect.",
     breaks="no_surplus_pods",
     actions=[relist],
     script=Script((*first, "apply_creation", "observe", "relist", *second), one),
@@ -376,7 +381,7 @@ replica_set.mutant(
 )
 replica_set.mutant(
     "two_leaders",
-    "A leader that was paused creates a pod beside the new leader.",
+    "A leader that was paused creates a pod concurrently with the new leader.",
     breaks="no_surplus_pods",
     without=["start.no_other_leader"],
     script=Script(
@@ -390,7 +395,7 @@ once_deleted: Steps = (
 )
 replica_set.mutant(
     "stale_list_deletes",
-    "The informer shows a removed pod again. The controller counts it, and deletes the one that is needed.",
+    "The informer delivers a removed pod again. The controller counts it, and deletes the one that is needed.",
     breaks="only_surplus_is_deleted",
     actions=[relist_removed],
     script=Script(

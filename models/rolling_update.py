@@ -25,7 +25,7 @@ class ReplicaSet(Element):
 
 
 class Place(Element):
-    """The place of one pod. There are `replicas + maxSurge` of them."""
+    """The slot of one pod. There are `replicas + maxSurge` of them."""
 
 
 rolling_update = Specification(
@@ -40,11 +40,11 @@ rolling_update = Specification(
 )
 
 SIZES = "each ReplicaSet has no more pods than its size (replica_set.no_surplus_pods)"
-WAITS = "before a ReplicaSet grows, those that were reduced have observed it and their pods are gone; Kubernetes does not wait"
+WAITS = "before a ReplicaSet grows, those that were reduced have observed it and their pods are removed; Kubernetes does not wait"
 
 owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True)
-given = rolling_update.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its places")
-observed = rolling_update.relation("observed", ReplicaSet, Place, says="its controller has seen that it has this place")
+given = rolling_update.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its slots")
+observed = rolling_update.relation("observed", ReplicaSet, Place, says="its controller has observed that it has this slot")
 present = rolling_update.relation("present", Pod)
 place = rolling_update.function("place", Pod, to=Place)
 
@@ -74,7 +74,7 @@ def shrink(do: Action, o: ReplicaSet, x: Place) -> None:
 
 @rolling_update.action
 def observe(do: Action, o: ReplicaSet) -> None:
-    """The ReplicaSet's controller sees its present size, and reports it as observedGeneration."""
+    """The ReplicaSet's controller observes its present size, and reports it as observedGeneration."""
     do.set(observed, lambda q, x: ((q == o) & given(o, x)) | ((q != o) & observed(q, x)))
 
 
@@ -101,7 +101,7 @@ def delete(do: Action, p: Pod) -> None:
 
 @rolling_update.action
 def rearrange(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a pod counts for another place of its ReplicaSet: which pod is deleted does not matter."""
+    """Nothing happens, but a pod counts for another slot of its ReplicaSet: which pod is deleted does not matter."""
     do.require(given(owner(p), x), "own_place")
     do.require(is_free(p, x), "place_is_free")
     do.assign(place, (p,), x)
@@ -117,7 +117,7 @@ def places_are_observed_by_one(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formul
 
 @rolling_update.invariant
 def no_foreign_pod(p: Pod, o: ReplicaSet) -> Formula:
-    """The pod in a place belongs to the ReplicaSet that has the place."""
+    """The pod in a slot belongs to the ReplicaSet that has the slot."""
     return (present(p) & (given(o, place(p)) | observed(o, place(p)))) >> (owner(p) == o)
 
 
@@ -170,7 +170,7 @@ rolling_update.sometimes(
 )
 rolling_update.sometimes(
     "any_pod_is_deleted",
-    "A ReplicaSet deletes a pod, and the place that is free is the one that the Deployment has taken back.",
+    "A ReplicaSet deletes a pod, and the slot that is free is the one that the Deployment has taken back.",
     Script(
         (
             *(("grow", {"o": 0, "x": 0}), ("grow", {"o": 0, "x": 1}), "observe", ("create", {"p": 0, "x": 0})),
@@ -193,14 +193,14 @@ rolling_update.mutant(
 )
 rolling_update.mutant(
     "replaced_by_both",
-    "A ReplicaSet has not observed that it was reduced, and replaces a pod after another one has got its place.",
+    "A ReplicaSet has not observed that it was reduced, and replaces a pod after another one has got its slot.",
     breaks="pods_within_surge",
     without=["grow.reduction_is_observed"],
     script=Script((("grow", {"o": 0}), ("observe", {"o": 0}), "shrink", *grows(1), ("create", {"p": 0})), one, apart),
 )
 rolling_update.mutant(
     "only_sizes_are_counted",
-    "The Deployment adds up sizes instead of pods, as Kubernetes does: the new pod exists beside the old one.",
+    "The Deployment adds up sizes instead of pods, as Kubernetes does: the new pod coexists with the old one.",
     breaks="pods_within_surge",
     without=["grow.pod_is_gone"],
     script=Script((*grows(0), "shrink", ("observe", {"o": 0}), *grows(1)), one, apart),

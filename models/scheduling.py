@@ -108,7 +108,7 @@ def counts_pod(s: Any, p: Any) -> Formula:
 
 @scheduling.action
 def start(do: Action, s: Scheduler) -> None:
-    """A scheduler becomes active, with a consistent list of all pods. It has still to see the nodes."""
+    """A scheduler becomes active, with a consistent list of all pods. It has still to observe the nodes."""
     do.require(forall(Scheduler, lambda t: ~active(t)), "no_other_leader")
     do.require(forall(Pod, Node, lambda p, n: ~in_flight(p, n)), "no_late_write")
     do.add(active, s)
@@ -125,13 +125,13 @@ def stop(do: Action, s: Scheduler) -> None:
 
 @scheduling.action
 def observe_node(do: Action, s: Scheduler, n: Node) -> None:
-    """The scheduler sees a node."""
+    """The scheduler observes a node."""
     do.add(sees_node, s, n)
 
 
 @scheduling.action
 def observe_node_deletion(do: Action, s: Scheduler, n: Node) -> None:
-    """The scheduler sees that a node is deleted."""
+    """The scheduler observes that a node is deleted."""
     do.remove(sees_node, s, n)
 
 
@@ -200,7 +200,7 @@ def reject_binding(do: Action, s: Scheduler, p: Pod, n: Node) -> None:
 
 @scheduling.action
 def observe_unbound(do: Action, s: Scheduler, p: Pod) -> None:
-    """The scheduler reads that a pod is not bound, after all its requests have ended."""
+    """The scheduler reads that a pod is not bound, after all its requests have finished."""
     do.require(~is_bound(p) | deleted(p), "not_bound")
     do.require(forall(Node, lambda n: ~in_flight(p, n)), "requests_have_ended")
     do.remove(maybe_bound, s, p)
@@ -264,7 +264,7 @@ def anti_affinity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
 
 @scheduling.step(source="kubernetes#56261", strength=Strength.VIEW_RELATIVE)
 def only_seen_nodes_are_chosen(s: Scheduler, p: Pod, n: Node, after: After) -> Formula:
-    """A scheduler chooses among the nodes that it sees. A chosen node may be deleted before the pod is bound."""
+    """A scheduler chooses among the nodes in its cache. A chosen node may be deleted before the pod is bound."""
     chosen = active(s) & ~counts(s, p, n) & after(counts(s, p, n))
     return chosen >> sees_node(s, n)
 
@@ -330,7 +330,7 @@ scheduling.mutant(
 )
 scheduling.mutant(
     "kubernetes_65257",
-    "A former leader binds one more pod, and the new one does not see it.",
+    "A former leader binds one more pod, and the new one does not observe it.",
     breaks="anti_affinity_is_kept",
     without=["start.no_other_leader"],
     script=Script((*both_start, *place(0, 0), "bind", *place(1, 1), "bind"), {**one, "unit": 2, "share": 2}),
@@ -357,7 +357,7 @@ def start_with_stale_list(do: Action, s: Scheduler) -> None:
 
 scheduling.mutant(
     "stale_list",
-    "A new scheduler does not see the pods that the former one has bound.",
+    "A new scheduler does not observe the pods that the former one has bound.",
     breaks="capacity_is_kept",
     actions=[start_with_stale_list],
     script=Script(

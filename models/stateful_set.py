@@ -36,7 +36,7 @@ stateful_set.init("nothing", forall(Pod, lambda p: ~present(p) & ~failed(p) & ~c
 
 @stateful_set.action
 def create(do: Action, p: Pod) -> None:
-    """Any controller creates a pod, whatever it sees."""
+    """Any controller creates a pod, whatever its cache contains."""
     do.require(~failed(p) & ~deleted(p), "new_pod")
     do.require(forall(Pod, lambda q: present(q) >> (ordinal(q) != ordinal(p))), "name_is_free")
     do.add(present, p)
@@ -44,13 +44,13 @@ def create(do: Action, p: Pod) -> None:
 
 @stateful_set.action
 def fail(do: Action, p: Pod) -> None:
-    """A pod fails for good."""
+    """A pod fails permanently."""
     do.add(failed, p)
 
 
 @stateful_set.action
 def condemn(do: Action, p: Pod) -> None:
-    """Any controller sees that a pod has failed, and sends its deletion."""
+    """Any controller observes that a pod has failed, and sends its deletion."""
     do.require(failed(p), "has_failed")
     do.add(condemned, p)
 
@@ -66,7 +66,7 @@ def delete(do: Action, p: Pod, q: Pod) -> None:
 
 @stateful_set.action
 def evict(do: Action, p: Pod) -> None:
-    """Somebody else deletes a pod."""
+    """Another client deletes a pod."""
     do.remove(present, p)
 
 

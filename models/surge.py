@@ -29,7 +29,7 @@ surge = Specification(
 )
 
 allowed = surge.relation("allowed", Place, says="there are replicas + maxSurge of them")
-given = surge.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its places")
+given = surge.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its slots")
 cached = surge.relation("cached", ReplicaSet, Place, says="the sizes in the controller's cache")
 awaits = surge.relation("awaits", says="the controller has enlarged a ReplicaSet, and has not observed that yet")
 
@@ -94,7 +94,7 @@ old, new = ("grow", {"o": 0}), ("grow", {"o": 1})
 
 surge.sometimes(
     "place_is_handed_over",
-    "The old ReplicaSet gives up its place, and the new one gets it.",
+    "The old ReplicaSet releases its slot, and the new one gets it.",
     Script(("raise_limit", old, ("shrink", {"o": 0}), "observe", new), one),
     exists(ReplicaSet, Place, given),
 )
@@ -107,7 +107,7 @@ surge.mutant(
 )
 surge.mutant(
     "stale_cache",
-    "The template changes again before the controller has observed its last ReplicaSet, and two get the same place.",
+    "The template changes again before the controller has observed its last ReplicaSet, and two get the same slot.",
     breaks="surge_is_kept",
     without=["grow.own_write_is_observed"],
     script=Script(("raise_limit", old, new), one),

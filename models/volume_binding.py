@@ -25,7 +25,7 @@ class Binder(Element):
 
 volume_binding = Specification(
     "volume_binding",
-    "A volume is bound to one claim that it satisfies, and keeps the data until that is gone.",
+    "A volume is bound to one claim that it satisfies, and keeps the data until that is deleted.",
     (Volume, Claim, Binder),
     universes=({"volume": 1, "claim": 2, "binder": 2}, {"volume": 2, "claim": 2, "binder": 2}),
 )
@@ -88,7 +88,7 @@ def delete(do: Action, c: Claim) -> None:
 
 @volume_binding.action
 def release(do: Action, v: Volume, c: Claim) -> None:
-    """The controller learns from the API server that the claim of a volume is gone. The volume still names it."""
+    """The controller learns from the API server that the claim of a volume is deleted. The volume still names it."""
     do.require(reserved(v, c), "is_reserved")
     do.require(gone(c), "claim_is_gone")
     do.add(released, v)
@@ -129,7 +129,7 @@ def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
 
 @volume_binding.invariant(source="Persistent Volumes, reclaiming")
 def data_is_retained(c: Claim, v: Volume) -> Formula:
-    """A volume is released only when its claim is gone."""
+    """A volume is released only when its claim is deleted."""
     return (bound(c, v) & released(v)) >> gone(c)
 
 
@@ -171,7 +171,7 @@ volume_binding.mutant(
 )
 volume_binding.mutant(
     "unobserved_claim_is_gone",
-    "The controller takes a claim for gone that its cache lacks.",
+    "The controller takes a claim that its cache lacks for deleted.",
     breaks="data_is_retained",
     without=["release.claim_is_gone"],
     script=Script(("observe", *binding(0, 0), "release"), one),

@@ -66,7 +66,7 @@ start_revision = watch.function(
 )
 
 watch.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "it names the least revision")
-watch.axiom("place_0_is_first", forall(Place, lambda i: place_0 <= i), "it names the least place")
+watch.axiom("place_0_is_first", forall(Place, lambda i: place_0 <= i), "it names the least position")
 
 # ---- members
 
@@ -79,20 +79,20 @@ removed = watch.relation("removed", Member, Revision, Key, says="the member has 
 served_by = watch.function("served_by", Watcher, to=Member, says="the member at the other end of the stream")
 synced = watch.relation("synced", Watcher, says="it is notified of each revision when the member applies it")
 unsynced = watch.relation("unsynced", Watcher, says="it is behind, and reads the history")
-victim = watch.relation("victim", Watcher, says="its last response waits until the channel has room")
+victim = watch.relation("victim", Watcher, says="its last response waits until the channel has capacity")
 canceled = watch.relation("canceled", Watcher, says="its revision was reported as compacted")
 min_revision = watch.function("min_revision", Watcher, to=Revision, says="all earlier events were sent, or are pending")
 pending = watch.relation("pending", Watcher, Revision, Key, says="the response of a victim")
 
 # ---- streams
 
-full = watch.relation("full", Watcher, says="the channel has no room")
+full = watch.relation("full", Watcher, says="the channel is full")
 on_stream = watch.relation("on_stream", Watcher, Place, says="the response is in flight")
 carries = watch.relation("carries", Watcher, Place, Revision, Key, says="the response carries this event")
 progress_at = watch.relation(
     "progress_at", Watcher, Place, Revision, says="the response is a progress notification of this revision"
 )
-last_place = watch.function("last_place", Watcher, to=Place, says="the place of the last response that was sent to it")
+last_place = watch.function("last_place", Watcher, to=Place, says="the position of the last response that was sent to it")
 
 # ---- clients
 
@@ -157,7 +157,7 @@ def send(do: Action, to: Callable[[Any], Formula], i: Place) -> None:
 
 @watch.action
 def apply(do: Action, m: Member, r: Revision, n: Revision, i: Place) -> None:
-    """A member applies a revision, and notifies its synced watchers; those without room become victims."""
+    """A member applies a revision, and notifies its synced watchers; those with a full channel become victims."""
     do.require(next_to(current_revision(m), r), "next_revision")
     do.require(next_to(r, n), "behind_revision")
     send(do, lambda w: synced(w) & (served_by(w) == m), i)
@@ -301,7 +301,7 @@ def skip_hidden(do: Action, w: Watcher, n: Revision) -> None:
 
 @watch.action
 def retry_victim(do: Action, w: Watcher, i: Place) -> None:
-    """There is room for the response of a victim, which becomes unsynced if it is behind, else synced."""
+    """There is capacity for the response of a victim, which becomes unsynced if it is behind, else synced."""
     do.require(victim(w), "victim")
     do.require(~full(w), "has_room")
     send(do, lambda x: x == w, i)
@@ -344,7 +344,7 @@ def stall(do: Action, w: Watcher) -> None:
 
 @watch.action
 def make_room(do: Action, w: Watcher) -> None:
-    """There is room again: other watches share the stream, and the client has received their responses."""
+    """There is capacity again: other watches share the stream, and the client has received their responses."""
     do.remove(full, w)
 
 
@@ -849,8 +849,8 @@ watch.mutant(
 
 for guard, because in {
     "restart.stored": "a member that has applied more has the same history",
-    "retry_victim.has_room": "a watcher without room waits; an unbounded queue would be safe",
-    "send_progress.has_room": "a watcher without room waits; an unbounded queue would be safe",
-    "cancel_compacted.has_room": "a watcher without room waits; an unbounded queue would be safe",
+    "retry_victim.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
+    "send_progress.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
+    "cancel_compacted.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
 }.items():
     watch.needs_not(guard, because)

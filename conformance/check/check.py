@@ -125,7 +125,7 @@ def check_merged(
             if other.merge is None or other is not row:
                 mergeable = dict.fromkeys(each.name for each in formats() if not isinstance(each, FolderFormat) and each.merge)
                 names = " or ".join(mergeable) if row.merge is None else row.name
-                raise InvalidInput(path, None, f"expected a recording of the format {names} with --merge, got {other.name}")
+                raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
         keywords = _keywords(paths[0], row, invariants)
@@ -176,7 +176,7 @@ def _check(
         recording = open_()
         if isinstance(recording, Judged):
             if not recording.events:
-                raise InvalidInput(subject, None, "expected a recording of at least one operation, found none")
+                raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
             if not recording.properties and not recording.not_judged:
                 raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
             return substantiated(_result(subject, recording, time.perf_counter() - begun, details))
@@ -321,7 +321,7 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
     if fallback is not None:
         return fallback, b"", chain((b"".join(kept),), blocks)
     if not first:
-        raise InvalidInput(path, 1, "expected a recording, got an empty file")
+        raise InvalidInput(path, 1, "expected a trace or a log, got an empty file")
     raise _unknown(path, rows, whole, first)
 
 
@@ -342,4 +342,4 @@ def _unknown(path: str, rows: list[Format], whole: list[WholeFormat], first: byt
         beginnings = dict.fromkeys(row.begins for row in known)
         return InvalidInput(path, 1, f"expected JSON Lines with {' or '.join(beginnings)}, found none")
     seen = first.split(b"\n", 1)[0][:SHOWN_BYTES].decode("utf-8", "replace")
-    return InvalidInput(path, 1, f"expected a recording in one of the formats {', '.join(names)}, got {seen!r}")
+    return InvalidInput(path, 1, f"expected a trace or a log in one of the formats {', '.join(names)}, got {seen!r}")

@@ -12,8 +12,8 @@ import click
 def adapters(names: tuple[str, ...]) -> int:
     """Install third-party implementations of Raft.
 
-    `--node NAME` and the scenarios about them use these: releases of PySyncObj, raftos, and programs around go.etcd.io/raft
-    and hashicorp/raft, which need Go 1.26, and around tikv's raft, which needs Rust. Without NAME all are installed; for those
+    `--node NAME` and the scenarios about them use these: releases of PySyncObj, raftos, and wrappers of go.etcd.io/raft
+    and hashicorp/raft, which need Go 1.26, and of tikv's raft, which needs Rust. Without NAME all are installed; for those
     that cannot be installed, the reason is printed.
 
     \b
@@ -39,7 +39,7 @@ def adapters(names: tuple[str, ...]) -> int:
             state = "was installed already" if was_there else "installed"
         except CannotBeInstalled as error:
             left_out = True
-            state = f"left out: {error}"
+            state = f"skipped: {error}"
         click.echo(f"{name:16}  {state}")
     return 2 if names and left_out else 0
 

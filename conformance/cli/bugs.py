@@ -66,7 +66,7 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
         if (why := left_out(scenario)) is None:
             chosen.append(id_)
         else:
-            click.echo(f"left out: {id_}: {why}", err=True)
+            click.echo(f"skipped: {id_}: {why}", err=True)
     return report.judge("bug", chosen, judge, lines, cluster or local_processes(len(chosen)))
 
 

@@ -30,7 +30,7 @@ def _formats() -> list[str]:
 @click.command()
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content.")
-@click.option("--merge", is_flag=True, help="Check the files of several servers as one recording.")
+@click.option("--merge", is_flag=True, help="Check the files of several servers as one trace.")
 @click.option("--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ.")
 @click.option(
     "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
@@ -54,7 +54,7 @@ def check(
     cluster: Cluster | None,
     report: Report,
 ) -> int:
-    """Check recorded runs against the specification.
+    """Check traces and logs against the specification.
 
     PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: Runs of kubeproof,
     traces of any Raft library, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.

@@ -22,7 +22,7 @@ PROGRAMS = {
     "etcd": ("kubeproof record etcd", "https://etcd.io/docs/latest/install"),
     "kubectl": ("using kubeproof serve", "https://kubernetes.io/docs/tasks/tools"),
     "kube-apiserver": ("running on kubeproof serve --etcd", "https://kubernetes.io/releases/download"),
-    "kube-scheduler": ("running beside kubeproof serve", "https://kubernetes.io/releases/download"),
+    "kube-scheduler": ("running with kubeproof serve", "https://kubernetes.io/releases/download"),
     "go": ("exploring go.etcd.io/raft", "https://go.dev/dl"),
 }
 

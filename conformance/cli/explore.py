@@ -44,7 +44,7 @@ def _names() -> list[str]:
 @click.option("--refines", multiple=True, metavar="SPEC", help=f"Check each local step against {', '.join(MAPS)}. Repeatable.")
 @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
-@click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a model of your own. Repeatable.")
+@click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")
 @keep_steps_option
 @click.option(
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
@@ -76,7 +76,7 @@ def explore(
 
     A violated property comes with a shortest counterexample.
 
-    SCENARIO is the name of one that ships, or a YAML file of your own. With --model, a function in your own Python file returns
+    SCENARIO is the name of one that ships, or a YAML file with a custom one. With --model, a function in a Python file returns
     the model.
 
     \b
@@ -100,7 +100,7 @@ def explore(
 
     for path in shipped(group) if group else ():
         if node is None and (why := left_out(load(path.stem))):
-            click.echo(f"left out: {path.stem}: {why}", err=True)
+            click.echo(f"skipped: {path.stem}: {why}", err=True)
         else:
             scenarios = (*scenarios, path.stem)
     if not scenarios and not models:

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 @click.option("--renew", type=Duration(), default="10s", show_default=True, help="--leader-elect-renew-deadline")
 @click.option("--retry", type=Duration(), default="2s", show_default=True, help="--leader-elect-retry-period")
 @click.option("--clock-ratio", metavar="R", default="1", show_default=True, help="Rate of the fastest clock to the slowest: 1.01")
-@click.option("--releases", is_flag=True, help="The leader releases its lease when it ends, as kube-scheduler does.")
+@click.option("--releases", is_flag=True, help="The leader releases its lease when it exits, as kube-scheduler does.")
 @report_options
 def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, releases: bool, report: Report) -> int:
     """Time without a leader after each kind of failure, for the timing of your control plane.
@@ -46,7 +46,9 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
             each.name: {"first": float(each.alone.first), "last": float(each.alone.last), "together": _number(each.together)}
             for each in found
         }
-        message = f"two may lead after: {', '.join(unsafe)}" if unsafe else "only after a pause two may lead"
+        message = (
+            f"two leaders are possible after: {', '.join(unsafe)}" if unsafe else "two leaders are possible only after a pause"
+        )
         verdict = Verdict.VIOLATED if unsafe else Verdict.HOLDS
         details: dict[str, object] = {"failures": rows, "outage_survived": float(outage_survived(timing, ratio))}
         return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)

@@ -13,9 +13,9 @@ from kubeproof.conformance.run.files import replacing
 
 RECORDINGS = """\
 # What `kubeproof verify` checks. Files may be patterns.
-check = ["traces/*.ndjson"]  # recordings in any format that `kubeproof check` reads
+check = ["traces/*.ndjson"]  # traces and logs in any format that `kubeproof check` reads
 explore = []                 # scenarios: YAML files, or names that `kubeproof explore --list` prints
-models = []                  # models in your own Python files: FILE.py or FILE.py:NAME
+models = []                  # custom models in Python files: FILE.py or FILE.py:NAME
 """
 MANIFESTS = """\
 # What `kubeproof verify` checks. An entry is a file, a folder, a pattern, or a table with a command that prints manifests.
@@ -31,11 +31,11 @@ EXAMPLES = Path(__file__).with_name("examples")
 @click.command()
 @click.option("--examples", is_flag=True, help="Only write the folder `examples`: a chart, an operator, logs and a trace to try.")
 def init(examples: bool) -> int:
-    """Prepare a repository of your own.
+    """Set up kubeproof in your repository.
 
     It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests, and with
     kubebuilder's layout the operator and a first plan: in the table [tool.kubeproof] of pyproject.toml, or without that file in
-    kubeproof.toml. Otherwise it adds the table, and a folder `traces` with a first recording, unless there is one.
+    kubeproof.toml. Otherwise it adds the table, and a folder `traces` with a first trace, unless there is one.
 
     \b
     Example:
@@ -71,7 +71,7 @@ def init(examples: bool) -> int:
     if not (traces := folder / "traces").exists():
         traces.mkdir()
         shutil.copyfile(EXAMPLE, traces / "example.ndjson")
-        click.echo("traces/example.ndjson: a recording of three members; put yours beside it")
+        click.echo("traces/example.ndjson: a trace of three members; put yours in the same folder")
     return 0
 
 

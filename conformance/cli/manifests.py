@@ -32,7 +32,7 @@ COUNT = click.IntRange(min=1)
     "events",
     multiple=True,
     metavar="EVENT",
-    help="install, rollout, bad_rollout, drain, upgrade, node_loss, zone_loss, scale or failover; A+B at once, A,B in turn. "
+    help="install, rollout, bad_rollout, drain, upgrade, node_loss, zone_loss, scale or failover; A+B concurrently, A,B in turn. "
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss.",
 )
 @click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")
@@ -41,7 +41,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--node-size", metavar="cpu=4,memory=16Gi", help="What each offers to pods. Default: capacity for all pods.")
 @click.option("--namespace", "-n", metavar="NAME", help="For objects without one. Default: that of their chart, or default.")
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
-@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every state at rest. Repeatable.")
+@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every converged state. Repeatable.")
 @click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
 @click.option(
     "--scores",
@@ -119,13 +119,13 @@ def event_jobs(subject: str, results: Callable[[Limits], list[Result]], *, as_js
 
 @contextmanager
 def _progress() -> Iterator[Callable[[int, int], None]]:
-    """Show how many searches have ended: on a terminal all the time, and in a log now and then."""
+    """Show how many searches have finished: on a terminal all the time, and in a log now and then."""
     due = time.monotonic() + PROGRESS_PERIOD_S
     with progress() as show:
 
         def count(done: int, total: int) -> None:
             nonlocal due
-            text = f"{done:,} of {total:,} searches have ended"
+            text = f"{done:,} of {total:,} searches have finished"
             if show:
                 show(text)
             elif time.monotonic() > due:

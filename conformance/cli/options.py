@@ -54,7 +54,7 @@ def _nothing(_result: Result) -> None:
 def report_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options for reporting results. The command receives a Report."""
 
-    @click.option("--json", "as_json", is_flag=True, help="JSON Lines on stdout, one result object a subject.")
+    @click.option("--json", "as_json", is_flag=True, help="JSON Lines on stdout, one result object for each input.")
     @click.option("--junit", type=_result_file, metavar="FILE", help="Also write the results to FILE, as JUnit XML.")
     @click.option("--sarif", type=_result_file, metavar="FILE", help="Also write what does not hold to FILE, as SARIF.")
     @click.option("--report", "page", type=_result_file, metavar="FILE", help="Also write the results to FILE, as an HTML page.")
@@ -101,7 +101,7 @@ def limit_options(command: Callable[..., int]) -> Callable[..., int]:
             "--memory-limit", type=click.FloatRange(min=1), metavar="MB", help="Stop with `unknown` above this resident size."
         ),
         click.option(
-            "--time-limit", type=click.FloatRange(min=0), metavar="S", help="Stop a subject with `unknown` after S seconds."
+            "--time-limit", type=click.FloatRange(min=0), metavar="S", help="Stop with `unknown` after S seconds for an input."
         ),
     ):
         command = option(command)

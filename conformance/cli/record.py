@@ -21,7 +21,7 @@ def record() -> None:
 @click.option("--cacert", metavar="FILE", help="With --endpoint: the authority of the server's certificate.")
 @click.option("--cert", metavar="FILE", help="With --endpoint: the client's certificate.")
 @click.option("--key", metavar="FILE", help="With --endpoint: the key of that certificate.")
-@click.option("--user", metavar="NAME[:PASSWORD]", help="With --endpoint: the user. Without a password, it is asked for.")
+@click.option("--user", metavar="NAME[:PASSWORD]", help="With --endpoint: the user. Prompts for a missing password.")
 @click.option("--members", type=click.IntRange(1, 9), default=1, show_default=True, metavar="N")
 @click.option("--clients", type=click.IntRange(1, 100), default=1, show_default=True, metavar="N")
 @click.option(
@@ -72,7 +72,7 @@ def record_etcd(
 
     plan = Plan(members, clients, operations, seed, tuple(filter(None, faults.split(","))))
     if endpoint and (binary or scenario or faults or members > 1 or format_ != "run"):
-        raise click.UsageError("--endpoint goes with --out, --clients, --operations, --seed and credentials only")
+        raise click.UsageError("--endpoint can be combined with --out, --clients, --operations, --seed and credentials only")
     if not endpoint and (cacert or cert or key or user):
         raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
     if user and ":" not in user:
@@ -91,11 +91,11 @@ def record_etcd(
 @click.option("--context", "contexts", metavar="NAME", multiple=True, help="The context of an API server; repeatable.")
 @click.option("--out", metavar="DIR", required=True, help="The folder to write, with a file for each API server.")
 @click.option("--seconds", type=click.FloatRange(min=0), metavar="S", help="Stop after S seconds. Default: at Ctrl-C or SIGTERM.")
-@click.option("--all-fields", is_flag=True, help="Keep whole objects, also the values of env, for your own invariants.")
+@click.option("--all-fields", is_flag=True, help="Keep whole objects, also the values of env, for custom invariants.")
 def record_control_plane(
     kubeconfig: str | None, contexts: tuple[str, ...], out: str, seconds: float | None, all_fields: bool
 ) -> int:
-    """Record what the API servers of a running cluster show, without changing anything.
+    """Record lists and watches of a running cluster's API servers, without changing anything.
 
     The server is that of the current context, or one for each --context. Pods, nodes, Leases, events and other objects are listed
     and watched; Secrets and ConfigMaps are not. Only the fields that `kubeproof check` needs are kept.
@@ -120,13 +120,13 @@ def record_control_plane(
 @record.command("kubernetes-answers")
 @click.option("--kubeconfig", metavar="FILE", required=True, help="The test server, and the credentials for it.")
 @click.option("--context", metavar="NAME", help="The context to use. Default: the current one.")
-@click.option("--story", metavar="FILE", help="The recording whose requests are sent. Default: everyday requests.")
+@click.option("--story", metavar="FILE", help="The request script, or a trace, to send. Default: everyday requests.")
 @click.option("--out", metavar="FILE", default="-", help="The file to write. Default: standard output.")
 def record_kubernetes(kubeconfig: str, context: str | None, story: str | None, out: str) -> int:
-    """Record how a Kubernetes API server answers the requests of another recording.
+    """Record the responses of a Kubernetes API server to a request script.
 
     The requests are sent to the server of the kubeconfig's current context, with a namespace of their own, and everything that
-    they create is deleted at the end. `kubeproof check` compares the answers with those of the reference.
+    they create is deleted at the end. `kubeproof check` compares the responses with those of the reference.
 
     \b
     Example:

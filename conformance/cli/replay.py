@@ -16,8 +16,8 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 
 @click.command()
 @click.argument("runs", metavar="RUN...", nargs=-1, required=True)
-@click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a program of your own.")
-@click.option("--model", metavar="FILE.py[:NAME]", help="Your own model, if the Run was made with one.")
+@click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
+@click.option("--model", metavar="FILE.py[:NAME]", help="The custom model, if the Run was made with one.")
 @engine_options
 def replay(runs: tuple[str, ...], node: str | None, model: str | None, report: Report) -> int:
     """Reproduce a recorded Run, and compare it.

@@ -28,7 +28,7 @@ from kubeproof.conformance.run.verdict import Result
     help="The manifests of pods, Deployments, Jobs and so on, or NAMESPACE/NAME of a pod in the cluster.",
 )
 @click.option("--config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
-@click.option("--plugins", metavar="FILE.py", help="Plugins of your own.")
+@click.option("--plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @limit_options
 def schedule(

@@ -112,7 +112,7 @@ class _Serve(click.Command):
 )
 @click.option("--api-only", is_flag=True, help="Serve only the API: no scheduler, no controllers, no nodes.")
 @click.option(
-    "--without", multiple=True, type=click.Choice(COMPONENTS), help="Leave out a component, as one of yours runs. Repeatable."
+    "--without", multiple=True, type=click.Choice(COMPONENTS), help="Omit a component, to run yours instead. Repeatable."
 )
 @click.option(
     "--authorization",
@@ -141,15 +141,13 @@ class _Serve(click.Command):
 @click.option("--data", metavar="DIR", help="Keep the objects in this folder. Default: in memory.")
 @click.option("--out", metavar="RUN", help="Record all requests and responses, with secrets, as a Run.")
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
-@click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Plugins of your own.")
-@click.option(
-    "--masters", type=click.IntRange(1, 9), metavar="N", help="Run N masters, each with an address. With --etcd: N members."
-)
+@click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")
+@click.option("--masters", type=click.IntRange(1, 9), metavar="N", help="Run N control-plane nodes. With --etcd: N members.")
 @click.option("--chaos", default="", metavar="NAME,...", help="With --masters: faults, such as pause and partition.")
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="With --masters: seed of all random choices.")
 @click.option("--etcd", is_flag=True, help="Serve only the store, to clients of etcd such as a real API server.")
 @click.option(
-    "--bug", "bugs", multiple=True, metavar="NAME", help="With --masters or --etcd: switch on a documented bug. Repeatable."
+    "--bug", "bugs", multiple=True, metavar="NAME", help="With --masters or --etcd: inject a documented bug. Repeatable."
 )
 @click.option("--cert-file", metavar="FILE", help="With --etcd: serve TLS with this certificate.")
 @click.option("--key-file", metavar="FILE", help="With --etcd: the key of the certificate.")
@@ -190,7 +188,7 @@ def serve(
 ) -> int:
     """Serve a small cluster over HTTPS, for kubectl and other clients.
 
-    It prints one line when it is ready, and ends by Ctrl-C or SIGTERM. It needs the extra `server`. No container runs.
+    It prints one line when it is ready, and exits on Ctrl-C or SIGTERM. It needs the extra `server`. No container runs.
 
     With a COMMAND, it runs that with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the recorded Run, and exits with the
     command's code.
@@ -200,7 +198,7 @@ def serve(
       kubeproof serve                                 print the kubectl command to use
       kubeproof serve --kubeconfig config --data dir  keep the objects for the next time
       kubeproof serve --apply crds -- go test ./...   run a test suite on a new cluster
-      kubeproof serve --masters 3 --chaos pause       see what your operator does when its master stands still
+      kubeproof serve --masters 3 --chaos pause       test your operator against pauses of the control plane
       kubeproof serve --etcd                          print the etcdctl command to use
     """
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.files import replacing
 @click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--out", default="report.html", show_default=True, metavar="FILE", help="Where to write the page.")
 def report(paths: tuple[str, ...], out: str) -> int:
-    """Check recordings, and show them as an HTML page.
+    """Check traces and logs, and write an HTML report.
 
     Runs have a space-time diagram, and logs of a control plane a time axis with their leaders. The page needs no network, and
     works from a file. Every other command that returns verdicts writes such a page with --report FILE.
@@ -41,11 +41,11 @@ def report(paths: tuple[str, ...], out: str) -> int:
 
 @click.command()
 @click.argument("run", metavar="RUN")
-@click.option("--line", type=click.IntRange(min=1), metavar="N", help="Of a long Run, show the part around this line.")
+@click.option("--line", type=click.IntRange(min=1), metavar="N", help="Of a long Run, print the part around this line.")
 def show(run: str, line: int | None) -> int:
     """Print a Run, an event a line.
 
-    Of each state, what has changed is shown.
+    Of each state, only the changes are printed.
 
     \b
     Example:

@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.argument("system", type=click.Choice(list(SIMULATIONS)))
-@click.option("--masters", type=int, default=3, show_default=True, metavar="N", help="cluster: number of masters.")
+@click.option("--masters", type=int, default=3, show_default=True, metavar="N", help="cluster: control-plane nodes.")
 @click.option("--nodes", type=int, metavar="N", help="raft, etcd: number of members (3). cluster: number of nodes (10).")
-@click.option("--topology", metavar="NAME", help="cluster: etcd is `stacked` on the masters (default), or `external`.")
+@click.option("--topology", metavar="NAME", help="cluster: etcd is `stacked` on the control plane (default), or `external`.")
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="Seed of all random choices, 64 bits.")
 @click.option("--seeds", type=click.IntRange(min=1), default=1, metavar="N", help="Simulate N clusters: this seed and the next.")
 @click.option("--events", type=int, default=10_000, show_default=True, metavar="N", help="raft: stop after N events.")
 @click.option(
     "--faults", metavar="NAME,...", help="Faults of the environment: crash, partition and others. cluster, etcd: or `all`."
 )
-@click.option("--workload", metavar="NAME,...", help="cluster: what people do besides running applications.")
+@click.option("--workload", metavar="NAME,...", help="cluster: what users do besides running applications.")
 @click.option("--bug", multiple=True, metavar="NAME", help="Inject a documented bug. Repeatable.")
 @click.option("--option", "options", multiple=True, metavar="NAME[=VALUE]", help="raft: a setting of the members. Repeatable.")
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
 @click.option(
-    "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep the Runs that show violations in DIR."
+    "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep a Run of each violation in DIR."
 )
 @click.option("--verbose", is_flag=True, help="Print each part of what ships, instead of a line for each group.")
 @keep_steps_option
@@ -55,7 +55,7 @@ def verify(
     """Check everything.
 
     In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
-    operators, recordings, scenarios, models and nodes of your own (`kubeproof init` creates it). Elsewhere it is what ships with
+    operators, traces, and custom scenarios, models and nodes (`kubeproof init` creates it). Elsewhere it is what ships with
     kubeproof: recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for all.
 
     \b

@@ -20,7 +20,7 @@ from kubeproof.conformance.explore.system import Eventually, Model, Property, Re
 
 AT_ONCE = 1 << 14
 
-DEADLOCK = Property("deadlock", "Where nothing can happen any more, the system has come to its end.", lambda: False)
+DEADLOCK = Property("deadlock", "A state without any enabled step is a valid final state.", lambda: False)
 
 
 class Broken(Exception):

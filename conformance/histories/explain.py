@@ -40,7 +40,7 @@ class Explanation(NamedTuple):
 
     def reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
-        text = f"{described(model, self.stuck)} has no place in any order"
+        text = f"{described(model, self.stuck)} cannot be linearized"
         if self.conflict is not None:
             text += f": it conflicts with {described(model, self.conflict)}"
         others = max(0, len(self.core) - 1 - (self.conflict is not None))

@@ -21,7 +21,7 @@ import pytest
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
 
-MARKER = "kubeproof(*paths, format_=None): judge these recordings after the test; relative paths are inside of tmp_path"
+MARKER = "kubeproof(*paths, format_=None): check these traces after the test; relative paths are inside of tmp_path"
 CLUSTER_MARKER = "kubeproof_cluster(*apply, ...): arguments of kubeproof.serve; relative paths are inside of the root folder"
 FIXTURE = "kubeproof_recording"
 ABSENT = "kubeproof.absent"
@@ -109,5 +109,5 @@ class _RequiredNames:
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         for name in self._unmatched():
             terminalreporter.write_line(
-                f"kubeproof: [tool.kubeproof] requires {name}, which no recording of these tests has", red=True
+                f"kubeproof: [tool.kubeproof] requires {name}, which no trace of these tests has", red=True
             )

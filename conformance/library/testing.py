@@ -72,7 +72,7 @@ def store_machine(
                 seen: Response | StoreError = self._send(request)
             except StoreError as error:
                 seen = error
-            assert _comparable(seen) == _comparable(expected), f"expected {expected}, seen {seen}"
+            assert _comparable(seen) == _comparable(expected), f"expected {expected}, got {seen}"
 
     return StoreMachine
 

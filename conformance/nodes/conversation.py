@@ -93,7 +93,7 @@ class Conversation:
         known = (*protocol.STANDARD_EVENTS, *self.greeting.events)
         for event in situation.events:
             if event.name not in known:
-                raise self._expected("observe", "events.name", f"{', '.join(known)} (other names are told by hello)", event.name)
+                raise self._expected("observe", "events.name", f"{', '.join(known)} (hello declares other names)", event.name)
         return protocol.encoded(situation)
 
     def _greeted(self) -> protocol.Greeting:

@@ -26,7 +26,7 @@ Options = dict[str, int | bool]
 
 def every_option(setup: Setup) -> Options:
     """Return all options that a node needs to take the same steps as the reference in this setup."""
-    refuse(setup, (*ONLY_OURS, "stops", "partitions"), "nobody but the reference knows it")
+    refuse(setup, (*ONLY_OURS, "stops", "partitions"), "only the reference supports it")
     return {name: value for name, value in _values(setup).items() if name not in (*OF_THE_WORLD, *ONLY_OURS)}
 
 

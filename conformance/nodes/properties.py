@@ -90,7 +90,7 @@ OF_STEPS = {
     "term_never_falls": "A node's term never falls, over restarts either.",
     "votes_once": "A node votes once in a term, over restarts too.",
     "commit_index_never_falls": "The commit index falls at restarts only.",
-    "match_index_never_falls": "The match index of a follower never falls while a leader leads.",
+    "match_index_never_falls": "The match index of a follower never falls within a leader's term.",
     "own_term_committed": "A leader commits by counting only entries of its term.",
     "acknowledged_entries_kept": "A node keeps the entries that it has acknowledged, as long as the term lasts.",
 }
@@ -107,7 +107,7 @@ def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...
     two = observing.of_two
     properties = (
         Property("no_panic", "No node panics.", lambda state: not isinstance(state, Panicked)),
-        Property("election_safety", "No two members lead the same term.", two(election_safety), 2, ascending=True),
+        Property("election_safety", "No two members are leader in the same term.", two(election_safety), 2, ascending=True),
         Property("log_matching", "Logs that share an entry are identical up to it.", two(log_matching), 2, ascending=True),
         Property("state_machine_safety", "Members agree on what is committed.", two(state_machine_safety), 2, ascending=True),
         Property(

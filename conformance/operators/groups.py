@@ -123,7 +123,7 @@ def _event(write: Write, has_replicas: bool) -> Event:
     change = of_change(write.old, write.new)
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()
-        what = f"the finalizer{'s' * (len(finalizers) > 1)} {listed(finalizers)} from {change.object}, which is then gone"
+        what = f"the finalizer{'s' * (len(finalizers) > 1)} {listed(finalizers)} from {change.object}, which is then deleted"
         change = change._replace(object=what) if finalizers else change
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:

@@ -132,7 +132,7 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
     ledger = campaign.ledger
     if interruption:
         done = f"after {len(ledger.having(*DECIDED)):,} of {counted(len(ledger.entries), 'test')}; --resume continues"
-        yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had ended'}"
+        yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had finished'}"
     if campaign.stopped_by:
         yield f"no fault was tried, since {campaign.stopped_by}"
     if unconfirmed:
@@ -238,7 +238,7 @@ def _properties(campaign: Campaign, verdict: Verdict, message: str) -> dict[str,
     names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants)]
     failures = [each.failure for each in campaign.ledger.having(Status.CONFIRMED) if each.failure]
     violated = [finding.property for failure in failures for finding in failure.findings]
-    reason = f"{ENDED_EARLY}: a test ends at its first violation" if violated else message
+    reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message
     lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)
     if not campaign.options.service_account:
         lacking[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"

@@ -269,7 +269,7 @@ class Judge:
     def _judge(self, step: Abstract) -> tuple[str, ...]:
         state = self._structure(step)
         if (axiom := _untrue(self._axioms_of_steps, state)) is not None:
-            raise NotAllowed(None, None, None, f"what is told is not as it must be: {axiom}")
+            raise NotAllowed(None, None, None, f"the step violates an axiom: {axiom}")
         return self._follow(step, state)
 
     def _follow(self, step: Abstract, state: Structure) -> tuple[str, ...]:

@@ -64,9 +64,9 @@ class Locality:
             elif symbol in self.sent:
                 # Another component may send the message at any time, so its absence is no stable knowledge.
                 if not positive:
-                    yield f"asks whether {symbol.name} is not so"
+                    yield f"reads that {symbol.name} is false"
             elif not symbol.rigid and not symbol.ghost:
-                yield f"reads {symbol.name}, which is nobody's"
+                yield f"reads {symbol.name}, which no component owns"
         if isinstance(expression, Choice):
             # A condition counts both when it is true and when it is false. The loop below covers the other polarity.
             yield from self._reads(expression.condition, owner, False)
@@ -84,7 +84,7 @@ class Locality:
         elif symbol in self.sent and not _proved(before >> body):
             yield f"takes {symbol.name} back"
         elif symbol not in self.own | self.sent:
-            yield f"changes {symbol.name}, which is nobody's"
+            yield f"changes {symbol.name}, which no component owns"
         made = substitute(body, {parameters[0]: owner}) if keeps_others else body
         yield from (f"makes {symbol.name} of what it {what}" for what in self._reads(made, owner))
 

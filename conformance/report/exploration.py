@@ -9,7 +9,7 @@ from typing import Any, cast
 from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
 from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.properties import ENDED_EARLY
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict, steps_text
 
 INDENT = " " * 10
 STATISTICS = frozenset({"generated", "depth", "outside", "ends", "local_steps", "events", "never", "collision_probability"})
@@ -39,10 +39,10 @@ def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
     if details.get("counterexample"):
         return lines + (_bounds(bounds) if details.get("needs_all_steps") else [])
     within = ", ".join(f"{printable(name)}={each['value']}" for name, each in bounds.items())
-    unseen = "not seen so far" if not details.get("complete") else f"not within {within}" if bounds else "cannot happen"
+    unseen = "not reached so far" if not details.get("complete") else f"not within {within}" if bounds else "cannot happen"
     for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
         steps = cast(list[str] | None, seen["steps"])
-        lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {len(steps)} steps'}: {seen['sentence']}")
+        lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {steps_text(len(steps))}'}: {seen['sentence']}")
         lines += [f"{INDENT}  {printable(each)}" for each in (() if steps is None else story_of_hazard(seen))]
     lines += _bounds(bounds)
     if details.get("events"):

@@ -55,7 +55,7 @@ def closing_lines(results: Sequence[Result], verbose: bool = False) -> list[str]
     suggestions = [each for violation in violations for each in violation["suggestions"][: None if verbose else 1]]
     patches = {each["patch"]: _with_drawback(each) for each in suggestions if each["patch"]}
     if patches:
-        lines += ["", "What to change (each was explored on its own: its violation is gone, and no other appears):"]
+        lines += ["", "What to change (each was explored on its own: it fixes its violation, and causes no other):"]
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
     for patch, what in patches.items():
         lines += ["---", f"# {printable(what)}", *map(printable, patch.splitlines())]
@@ -97,7 +97,7 @@ def _advice(violations: Sequence[Item], is_told: bool) -> list[str]:
     if not texts and violations[0]["suggestions_complete"]:
         return ["fix: none of the small changes that were explored holds"] if is_told else []
     if not texts and is_told and violations[0]["suggestions_complete"] is False:
-        return ["fix: none was found before a limit ended the search for one"]
+        return ["fix: none was found before a limit stopped the search for one"]
     return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts[: None if is_told else 1])]
 
 

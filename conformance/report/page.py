@@ -14,7 +14,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.report.hazards import hazards_of, summary_of
 from kubeproof.conformance.report.history import History, read_history
-from kubeproof.conformance.report.results import title_of
+from kubeproof.conformance.report.results import label_of, title_of
 from kubeproof.conformance.report.time_axis import time_axis_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -60,7 +60,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     proofs = [result for result in results if result.kind in ("proof", "mutant")]
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
-    used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote)
+    used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote, label_of)
     functions = {each.__name__: each for each in used}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))

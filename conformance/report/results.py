@@ -24,10 +24,14 @@ _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "ye
 # Integers in the details of a result that are not amounts.
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed"})
 
+_LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal"}
+
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
     """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
-    amounts = (f"{value:,} {name}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES)
+    amounts = (
+        f"{value:,} {label_of(name)}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES
+    )
     figures = ", ".join(filter(None, (*amounts, counted(result), f"{result.seconds:.2f} s")))
     lines = [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"]
     if result.property or result.message:
@@ -57,6 +61,11 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
         lines.append(f"          skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
     return lines
+
+
+def label_of(field: str) -> str:
+    """Return what people call a field of a result's details. The field keeps its name in JSON."""
+    return _LABELS.get(field, field.replace("_", " "))
 
 
 def _rejected_by(violation: Mapping[str, object]) -> list[str]:
@@ -90,10 +99,10 @@ def coloured(verdict: Verdict) -> str:
 
 
 def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
-    """The result for people, with the properties that were not judged; --json says why."""
+    """The result for people, with the properties that were not checked; --json says why."""
     lines = lines_for_people(result, all_violations=all_violations)
     if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
-        lines.append(f"          not judged: {printable(', '.join(not_judged))}")
+        lines.append(f"          not checked: {printable(', '.join(not_judged))}")
     for rule, names in cast(Mapping[str, Sequence[str]], result.details.get("audit_rules", {})).items():
         lines.append(f"          audit rule for {', '.join(names)}: {rule}")
     return lines

@@ -18,7 +18,7 @@ class Different(Exception):
     def __init__(self, line: int, field: str, expected: object, seen: object) -> None:
         self.line, self.field = line, field
         self.expected, self.seen = _shown(expected), _shown(seen)
-        self.problem = f"{field}: expected {self.expected}, seen {self.seen}"
+        self.problem = f"{field}: expected {self.expected}, got {self.seen}"
         super().__init__(f"line {line}: {self.problem}")
 
     @classmethod

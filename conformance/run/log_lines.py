@@ -102,7 +102,7 @@ def _last_lines(block: bytes) -> Iterator[bytes]:
         return
     if whole:
         yield _cleaned(whole + end)
-    raise Incomplete("the last line is cut off and was left out")
+    raise Incomplete("the last line is truncated and was skipped")
 
 
 def leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:

@@ -142,7 +142,7 @@ def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     while len(first) < 4 and (more := next(blocks, b"")):
         first += more
     if first[257:262] == b"ustar":
-        raise Damaged("expected a recording, got a tar archive: unpack it first")
+        raise Damaged("expected a trace or a log, got a tar archive: unpack it first")
     blocks = chain((first,), blocks)
     for begin, encoding in _ENCODINGS:
         if first.startswith(begin):

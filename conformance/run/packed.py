@@ -120,7 +120,7 @@ def _zip(file: BinaryIO, size: int) -> Iterator[bytes]:
                 raise Damaged(f"expected a zip archive without a password, {files[0].filename} has one")
             with cast(zipfile.ZipExtFile, archive.open(files[0])) as member:
                 if member.peek(len(_ZIP_MAGIC)).startswith(_ZIP_MAGIC):
-                    raise Damaged("expected a recording in the zip archive, got another archive")
+                    raise Damaged("expected a trace or a log in the zip archive, got another archive")
                 yield from unpacked(member, size)
 
 

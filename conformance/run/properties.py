@@ -92,5 +92,5 @@ def names_of(result: Result) -> list[str]:
 def unmatched(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
     """Return an `unknown` result for each required property that no subject has, so that a misspelt name never passes."""
     known = dict.fromkeys(name for result in results for name in names_of(result))
-    messages = {name: f"no subject has the required property {name}{similar(name, known)}" for name in names if name not in known}
+    messages = {name: f"no input has the required property {name}{similar(name, known)}" for name in names if name not in known}
     return [about(Result(name, "requirement", Verdict.UNKNOWN, message=message), name) for name, message in messages.items()]

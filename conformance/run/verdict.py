@@ -80,6 +80,11 @@ class InvalidInput(Exception):
 LONGEST_TEXT = 500
 
 
+def steps_text(count: int) -> str:
+    """Return the length of a path in words: "1 step", "2 steps"."""
+    return f"{count} step{'s' * (count != 1)}"
+
+
 def shortened(text: str) -> str:
     """Return the text, or its beginning if it is too long."""
     return text if len(text) <= LONGEST_TEXT else f"{text[:LONGEST_TEXT]}..."

@@ -136,7 +136,7 @@ def program(node: str, setup: Setup, options: Options, own: Options | None = Non
     """Return the program to compare. InvalidInput if the node is no program, or lacks the reference's options."""
     child = node_of(node, setup.members, options, own) if options.keys() <= options_of(node).keys() else None
     if not isinstance(child, Child):
-        expected = "a program that returns its state as the reference does, and has its options"
+        expected = "an implementation that returns its state as the reference does, and has its options"
         raise InvalidInput("node", None, f"expected {expected}, got {node}; --observable compares any other node")
     return child
 

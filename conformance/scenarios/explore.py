@@ -27,7 +27,7 @@ from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, steps_text
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import Findings
@@ -87,7 +87,7 @@ class NotShown(Exception):
     """A property does not hold, and a limit was reached before a path was found that shows it."""
 
     def __init__(self, broken: Broken, limit: LimitReached) -> None:
-        sentence = f"{broken.property.sentence} Violated after {broken.depth} steps, without a counterexample: {limit}."
+        sentence = f"{broken.property.sentence} Violated after {steps_text(broken.depth)}, without a counterexample: {limit}."
         super().__init__(sentence)
         self.broken, self.limit = broken, limit
 
@@ -140,7 +140,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             found.details |= _observed(name, scenario, exploration, limits)
         else:
             found.details |= evidence(name, scenario, model, violation)
-            found.violate(violation.property, f"{violation.sentence} Violated after {len(violation.way)} steps.")
+            found.violate(violation.property, f"{violation.sentence} Violated after {steps_text(len(violation.way))}.")
         judge(found, exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
             found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
@@ -256,9 +256,9 @@ def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking:
     pinned, distinct = scenario.pinned(), exploration.statistics.distinct
     missed = [id_ for id_, verdict in found.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
-        found.violate(NOT_AS_PINNED, f"expected {pinned} distinct states at this size, found {distinct}")
+        found.violate(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}")
     elif missed:
-        found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_WITNESSED, f"never seen: {', '.join(missed)}"
+        found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_WITNESSED, f"never reached: {', '.join(missed)}"
     elif scenario.expected is Verdict.VIOLATED:
         found.message = f"expected a violation of {scenario.property or 'a property'}, found none"
 

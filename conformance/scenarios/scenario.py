@@ -192,7 +192,7 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
         elif path.resolve().parent.parent == FOLDER.resolve():
             scenario = _neutral(_of(node, scenario))
         elif scenario.refines:
-            raise InvalidInput("refines", None, "expected none with --node: specifications judge kubeproof's own systems only")
+            raise InvalidInput("refines", None, "expected none with --node: specifications apply only to kubeproof's own systems")
         else:
             scenario = _of(node, scenario)
     return checked(name, scenario, settings, lines)
@@ -244,7 +244,7 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node
         raise InvalidInput("node_options", None, f"expected none for the system {scenario.system}")
     if "node" in known and scenario.node is None:
-        raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a program of your own")
+        raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command")
     return scenario
 
 
@@ -335,4 +335,4 @@ def _no_scenario(path: Path, name: str, error: Exception) -> str:
     if path.parent.parent != FOLDER:
         return f"expected a scenario's file: {getattr(error, 'strerror', None) or error}"
     ship = [each.stem for group in GROUPS for each in shipped(group)]
-    return f"expected a scenario's file, or a name that `kubeproof explore --list` shows{similar(name, ship)}"
+    return f"expected a scenario's file, or a name that `kubeproof explore --list` prints{similar(name, ship)}"

@@ -113,7 +113,7 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
         judged = cast(Mapping[str, Mapping[str, Mapping[str, int]]], on.details.get("refines", {}))
         if spec not in judged:
             why = cast(Mapping[str, str], on.details["not_judged"])[spec]
-            return Verdict.UNKNOWN, f"on: not judged by {spec}: {why}"
+            return Verdict.UNKNOWN, f"on: not checked by {spec}: {why}"
         seen = judged[spec]["refused_by"]
         if reason not in seen:
             return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(seen) or 'none'}"

@@ -79,7 +79,7 @@ def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None =
         yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
         yield "proofs", proven_specifications(limits, executor)
         yield "interaction files", interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
-        yield "recordings of real components", real_recordings(REAL, limits, executor)
+        yield "traces of real components", real_recordings(REAL, limits, executor)
         yield "explorations", explored_scenarios(limits, executor)
         if nodes := [name for name in OF_NODES if left_out(load(name)) is None]:
             yield "nodes of other libraries", map(Ahead("exploration", _explored_scenario, nodes, limits, executor), nodes)
@@ -121,7 +121,7 @@ def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     }
     if seen.verdict is Verdict.UNKNOWN:
         return replace(seen, subject=f"traces/{row.file}")
-    wrong = [f"{name}: expected {expected}, seen {got}" for name, (expected, got) in facts.items() if expected != got]
+    wrong = [f"{name}: expected {expected}, got {got}" for name, (expected, got) in facts.items() if expected != got]
     verdict = Verdict.VIOLATED if wrong else Verdict.HOLDS
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
     seconds = time.perf_counter() - begun
@@ -137,7 +137,7 @@ def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Execut
     """Replay the recordings of each real component on the reference. A component has one result, and each failure another."""
     paths = recordings(folder)
     if not paths:
-        yield Result("traces/real", "check", Verdict.INVALID, message="no recordings of real components were found")
+        yield Result("traces/real", "check", Verdict.INVALID, message="no traces of real components were found")
         return
     # A worker gets the path within the package, which may be installed elsewhere on its machine.
     names = [str(path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path) for path in paths]
@@ -145,7 +145,7 @@ def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Execut
     for component, its_names in groupby(names, lambda name: Path(name).parent):
         results = [*map(replayed, its_names)]
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
-        message, seconds = f"the reference agrees with {len(results)} recordings", sum(result.seconds for result in results)
+        message, seconds = f"the reference agrees with {len(results)} traces", sum(result.seconds for result in results)
         details = {"recordings": len(results), **_properties(results)}
         yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
 

@@ -214,7 +214,7 @@ def _message(attempt: Attempt) -> str:
         named, others = decision.best[:NAMED_MAX], len(decision.best) - NAMED_MAX
         text = f"{_name(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif made:
-        text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} makes room on {made.node}."
+        text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} frees capacity on {made.node}."
     return text
 
 

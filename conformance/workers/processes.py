@@ -54,7 +54,7 @@ class Process:
         name, code = self._process.name, self._process.exitcode or 0
         if code == -signal.SIGKILL:
             return f"{name} was killed by SIGKILL, which the kernel sends when memory runs out"
-        return f"{name} " + (f"was killed by {signal.Signals(-code).name}" if code < 0 else f"ended with exit code {code}")
+        return f"{name} " + (f"was killed by {signal.Signals(-code).name}" if code < 0 else f"exited with code {code}")
 
 
 class Processes(Pool[Process]):

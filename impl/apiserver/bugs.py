@@ -29,12 +29,12 @@ class Bugs:
     old_changes_taken_again: bool = bug(
         "k/k#135115, KEP-4988",
         "safety",
-        "The cache also takes changes that it already has: it shows a state that the store has left.",
+        "The cache also takes changes that it already has: it serves a state that the store has left.",
     )
     any_progress_counts_as_newest: bool = bug(
         "KEP-2340",
         "reads",
-        "A consistent list is answered from the cache without comparing its version with that of the store: it misses writes.",
+        "A consistent list is served from the cache without comparing its version with that of the store: it misses writes.",
     )
     # writes
     version_never_required: bool = bug(
@@ -56,7 +56,7 @@ class Bugs:
     quota_usage_overwritten: bool = bug(
         "k/k#24494, k/k#123434",
         "safety",
-        "The usage of a quota is computed from what a server has seen, and written unconditionally: two servers exceed it.",
+        "The usage of a quota is computed from a server's cache, and written unconditionally: two servers exceed it.",
     )
     failed_creations_stay_counted: bool = bug(
         "k/k#70563, k/k#61530",
@@ -66,12 +66,12 @@ class Bugs:
     deleted_namespace_remembered: bool = bug(
         "k/k#37431, k/k#131421",
         "safety",
-        "A server remembers a namespace that it has seen: objects are created in it after another server has deleted it.",
+        "A server remembers a namespace that it has read: objects are created in it after another server has deleted it.",
     )
     unseen_namespace_missing: bool = bug(
         "k/k#32719",
         "liveness",
-        "A namespace that a server has not seen yet counts as missing, although another server has created it.",
+        "A namespace that a server has not cached yet counts as missing, although another server has created it.",
     )
     # addresses
     pending_reservations_freed: bool = bug(
@@ -82,7 +82,7 @@ class Bugs:
     ended_servers_keep_their_address: bool = bug(
         "k/k#22609, k/k#56477",
         "liveness",
-        "The endpoints of the service `kubernetes` keep the addresses of API servers that have ended.",
+        "The endpoints of the service `kubernetes` keep the addresses of API servers that have exited.",
     )
 
 

@@ -14,22 +14,22 @@ class Bugs:
     any_state_at_the_start: bool = bug(
         "k/k#59848",
         "safety",
-        "A client starts with any state that its API server has: after a restart it may see an older one than before.",
+        "A client starts with any state that its API server has: after a restart it may observe an older one than before.",
     )
     any_state_after_a_break: bool = bug(
         "k/k#67998",
         "safety",
-        "When its watch has ended, a client begins again with any state that its API server has: it may go back in time.",
+        "When its watch has ended, a client relists at any state that its API server has: it may go back in time.",
     )
     own_writes_not_awaited: bool = bug(
         "k/k#22545, k/k#125638, KEP-5647",
         "safety",
-        "A controller goes on before it sees what it has written: it creates a second pod, or misses that a change is undone.",
+        "A controller has no expectations, and acts before it observes its writes: it creates a second pod, or misses a revert.",
     )
     own_writes_awaited_briefly: bool = bug(
         "k/k#129795",
         "safety",
-        "A controller that has not seen its own writes for 5 minutes goes on without them: it creates the same pods again.",
+        "A controller's expectations expire after 5 minutes, before it has observed its writes: it creates the same pods again.",
     )
 
 

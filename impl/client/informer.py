@@ -79,7 +79,7 @@ class Informer:
         attempts = count()
         while self._watch.has_ended:
             if next(attempts) == ATTEMPTS:
-                raise Unavailable(f"{self._path}: the watch ends at once")
+                raise Unavailable(f"{self._path}: the watch ends immediately")
             if self._is_expired or not self._has_begun or self._bugs.any_state_after_a_break:
                 self._begin(after_a_break(self._bugs))
             else:

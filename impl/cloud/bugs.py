@@ -19,22 +19,22 @@ class Bugs:
     new_instances_missing: bool = bug(
         "k/k#58334, k/k#81636",
         "safety",
-        "A new node is deleted because the cloud does not show its instance yet.",
+        "A new node is deleted because the cloud does not report its instance yet.",
     )
     stopped_instances_missing: bool = bug(
         "k/k#46442, k/k#45118",
         "safety",
-        "A node is deleted when its instance is shut down, as if it were gone.",
+        "A node is deleted when its instance is shut down, as if it were deleted.",
     )
     nodes_deleted_by_name: bool = bug(
         "k8s.io/cloud-provider, node_lifecycle_controller.go",
         "safety",
-        "A node is deleted by its name: a new one with the same name may go in place of the one that was seen.",
+        "A node is deleted by its name: a new one with the same name may be deleted instead of the cached one.",
     )
     unseen_nodes_without_routes: bool = bug(
         "k/k#60646, k/k#52398",
         "safety",
-        "The route of a node that the controller has not seen yet is deleted.",
+        "The route of a node that the controller has not observed yet is deleted.",
     )
 
 

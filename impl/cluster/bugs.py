@@ -21,7 +21,7 @@ class ApplicationBugs:
         "etcd-io/raft doc.go", "safety", "No HardState is ever stored: term, vote and commit index are lost in a crash."
     )
     sent_before_written: bool = bug(
-        "etcd#10166", "safety", "Votes and acknowledgements are sent before the state they promise is written."
+        "etcd#10166", "safety", "Votes and acknowledgements are sent before the state they confirm is written."
     )
     last_entries_lost_at_restart: bool = bug("etcd#10166", "safety", "The last stored entries are missing after a restart.")
     restored_from_backup: bool = bug("etcd disaster recovery", "safety", "A member starts from an old copy of its disk.")
@@ -42,7 +42,7 @@ class ApplicationBugs:
     removed_id_used_again: bool = bug(
         "raft#349",
         "liveness",
-        "A new member gets the id of a removed one, so a late acknowledgement of the old member counts for an empty log.",
+        "A new member gets the id of a removed one, so a delayed acknowledgement of the old member counts for an empty log.",
     )
     entries_applied_over_snapshot: bool = bug(
         "etcd-io/raft v3.7.0, ApplyConfChange",

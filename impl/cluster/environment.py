@@ -24,8 +24,8 @@ ENVIRONMENT_FAULTS = {
     "clock_skew": "the clock of one member runs at half to twice its rate, for a while",
     "pause": "a member is not scheduled for a while: its clock stops, and messages to it wait",
     "snapshot_loss": "snapshots are lost, for a while",
-    "membership": "an operator adds, promotes, demotes and removes members, by simple and joint changes",
-    "transfer": "an operator transfers the leadership, or makes a follower forget its leader",
+    "membership": "an administrator adds, promotes, demotes and removes members, by simple and joint changes",
+    "transfer": "an administrator transfers the leadership, or makes a follower forget its leader",
     "compaction": "a member snapshots its state machine and drops its log",
 }
 # The mean interval of these, as a multiple of `every_ms`. For the others it is the number of chosen faults.

@@ -35,34 +35,34 @@ Lasts = Callable[[str], tuple[int, int]]
 """The shortest and the longest time that a fault lasts, in seconds, by its name."""
 
 FAULTS = {
-    "crash": "a process of a master ends, between any two of its steps, or a kubelet, and starts again later",
-    "restart": "a component that leads is restarted: it releases its Lease",
-    "machine_crash": "a master, with all of its processes, is off for a while",
-    "pause": "a process, or all of a master, stands still for a while",
+    "crash": "a control-plane process or a kubelet crashes between any two of its steps, and restarts later",
+    "restart": "a component that is leader is restarted: it releases its Lease",
+    "machine_crash": "a control-plane node, with all of its processes, is off for a while",
+    "pause": "a process, or a whole control-plane node, is paused for a while",
     "partition": "some machines are cut off from the others, in one or both directions, for a while",
     "slow_disk": "the disk of a member of etcd is slow, for a while",
     "clock_rate": "the clock of a machine is up to 10 % too fast or too slow, for a while",
     "clock_step": "the wall clock of a machine is set wrong by up to a minute, for a while",
-    "late_events": "a component sees the changes of one collection late, for a while",
-    "late_server": "an API server sees all changes a few seconds late, for a while",
-    "node_failure": "a node is off for a while: its containers end",
+    "late_events": "a component's informer of one resource lags, for a while",
+    "late_server": "the watch cache of an API server lags by a few seconds, for a while",
+    "node_failure": "a node is off for a while: its containers stop",
     "node_replacement": "a node is deleted with its machine, and later a new one gets its name",
-    "outage": "no node reaches the masters, for a while",
-    "cloud": "the cloud is slow, shows old instances and routes, or refuses to change load balancers, for a while",
-    "restore": "etcd goes on with new members, which are restored from a backup while the masters run",
-    "upgrade": "the masters are restarted one after the other, with etcd 3.6 in place of 3.5",
+    "outage": "no node reaches the control plane, for a while",
+    "cloud": "the cloud is slow, reports stale instances and routes, or refuses to change load balancers, for a while",
+    "restore": "etcd gets new members, which are restored from a backup while the control plane runs",
+    "upgrade": "the control-plane nodes are restarted one by one, with etcd 3.6 instead of 3.5",
     "quick_restart": "an API server or a member of etcd is back within seconds: its clients list again, and keep their Leases",
-    "failpoint": "a member of etcd ends while it compacts, defragments or gets a snapshot, and starts again later",
+    "failpoint": "a member of etcd crashes while it compacts, defragments or gets a snapshot, and restarts later",
     "disk_stall": "a sync of the disk of a member of etcd takes seconds, for a while",
-    "silent_watch": "a component sees no changes of one collection for 35 to 50 seconds",
-    "unfinished_work": "a component that leads ends right after it has changed an object, and starts again later",
+    "silent_watch": "a component gets no watch events of one resource for 35 to 50 seconds",
+    "unfinished_work": "a component that is leader crashes right after it has changed an object, and restarts later",
 }
 LEFT_OUT = "quick_restart", "failpoint", "disk_stall", "silent_watch", "unfinished_work"
 """These are not among `all`: they help to find some bugs sooner."""
 APART = {
     "slow_apply": "a member of etcd applies later than it commits, for a while",
-    "late_messages": "messages between members of etcd come up to 5 seconds late, and after newer ones, for a while",
-    "leader_pause": "the leader of etcd stands still while the others elect a new one, then reads its connections in any order",
+    "late_messages": "messages between members of etcd are delayed by up to 5 seconds, and reordered, for a while",
+    "leader_pause": "the leader of etcd is paused while the others elect a new one, then reads its connections in any order",
 }
 """Only clusters with Options.applies_apart have these faults."""
 UPGRADE_EACH_MS = 15_000

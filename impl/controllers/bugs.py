@@ -18,18 +18,18 @@ class Bugs:
     released_pods_deleted: bool = bug(
         "k/k#138818",
         "safety",
-        "A ReplicaSet deletes a pod that it has seen as its own, though somebody has released it meanwhile.",
+        "A ReplicaSet deletes a pod that it has cached as its own, though a user has released it meanwhile.",
     )
     past_readiness_trusted: bool = bug(
         "k/k#41889, k/k#38418",
         "safety",
-        "A StatefulSet creates the next pod because it has seen the one before as ready, though it is not any more.",
+        "A StatefulSet creates the next pod because its cache has the one before as ready, though it is not any more.",
     )
     # owners and namespaces
     unseen_owners_missing: bool = bug(
         "k/k#88097",
         "safety",
-        "The garbage collector deletes objects whose owner it has not seen yet, without asking the API server.",
+        "The garbage collector deletes objects whose owner it has not observed yet, without a read from the API server.",
     )
     deletions_of_owners_only: bool = bug(
         "k/k#109748",
@@ -44,28 +44,28 @@ class Bugs:
     unseen_accounts_missing: bool = bug(
         "k/k#21706, k/k#24809",
         "safety",
-        "Tokens are deleted whose service account the controller has not seen yet.",
+        "Tokens are deleted whose service account the controller has not observed yet.",
     )
     # nodes
     unseen_renewals_missing: bool = bug(
         "k/k#32510, k/k#138698",
         "safety",
-        "Nodes whose Leases the controller has not seen for the grace period count as silent, though they have renewed them.",
+        "Nodes whose Leases the controller has not observed for the grace period count as unreachable, though they renew them.",
     )
     pods_marked_once: bool = bug(
         "k/k#50067, k/k#125618",
         "liveness",
-        "The pods of a silent node are marked when its status is written: after a crash in between they stay ready.",
+        "The pods of an unreachable node are marked when its status is written: after a crash in between they stay ready.",
     )
     unseen_taints_stay: bool = bug(
         "k/k#119862, k/k#139992",
         "safety",
-        "Pods are evicted for a taint that the controller still sees, though it has been removed.",
+        "Pods are evicted for a taint that is still in the controller's cache, though it has been removed.",
     )
     evicted_pods_forgotten: bool = bug(
         "k/k#30972",
         "safety",
-        "Pods are removed at once when they are evicted: a StatefulSet replaces those that still run on a silent node.",
+        "Evicted pods are removed immediately: a StatefulSet replaces those that still run on an unreachable node.",
     )
     unit_rate_lost: bool = bug(
         "k/k#104639",
@@ -75,12 +75,12 @@ class Bugs:
     outage_leaves_taint: bool = bug(
         "k/k#111385",
         "safety",
-        "When all nodes fall silent at once, one of them gets a taint and keeps it: its pods are evicted.",
+        "When all nodes become unreachable together, one of them gets a taint and keeps it: its pods are evicted.",
     )
     ranges_of_unseen_nodes_free: bool = bug(
         "k/k#127792, k/k#29058",
         "safety",
-        "The address ranges of nodes that the controller has not seen count as free: two nodes get the same one.",
+        "The address ranges of nodes that the controller has not observed count as free: two nodes get the same one.",
     )
 
 

@@ -39,25 +39,25 @@ class Bugs:
     update_without_resource_version: bool = bug(
         "Kubernetes API concepts, resource versions",
         "safety",
-        "Updates carry no resource version and are taken: two candidates that saw the lease expire both get it.",
+        "Updates carry no resource version and are taken: two candidates that observed the lease expire both get it.",
     )
     unknown_outcome_taken_as_renewed: bool = bug(
-        "1b1630d32", "safety", "A leader whose renewal got no answer goes on as if it had been applied."
+        "1b1630d32", "safety", "A leader whose renewal got no response continues as if it had been applied."
     )
     fast_path_without_fallback: bool = bug(
         "1b1630d32",
         "liveness",
-        "After a renewal that was applied but not answered a leader tries the old version again instead of reading the new one.",
+        "After a renewal that was applied without a response, a leader retries the old version instead of reading the new one.",
     )
     failed_update_forgets_lease: bool = bug(
         "ovn-kubernetes#3070", "liveness", "A failed update replaces the remembered Lease by nothing, so it can not be released."
     )
     # the end of a leadership
     deadline_waits_for_answer: bool = bug(
-        "k/k#65094", "safety", "A request without an answer keeps the renew deadline from ending the leadership."
+        "k/k#65094", "safety", "A request without a response keeps the renew deadline from ending the leadership."
     )
     lost_leader_keeps_renewing: bool = bug(
-        "k/k#44887", "safety", "A leader that has reported its lease as lost neither ends its work nor stops renewing."
+        "k/k#44887", "safety", "A leader that has reported its lease as lost neither stops its work nor stops renewing."
     )
 
 

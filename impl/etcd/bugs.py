@@ -23,7 +23,7 @@ class Bugs:
     stale_leader_renews: bool = bug(
         "etcd#12528, etcd#16822",
         "safety",
-        "A leader answers keepalives without asking a quorum whether it still leads.",
+        "A leader serves keepalives without confirming its leadership with a quorum.",
     )
     revocation_is_forwarded: bool = bug(
         "found here",
@@ -33,12 +33,12 @@ class Bugs:
     answered_before_applied: bool = bug(
         "etcd#13675, etcd#20589",
         "safety",
-        "A leader answers before it has applied what is committed: a lease that was granted is not found, a revoked one renewed.",
+        "A leader responds before it has applied what is committed: a granted lease is not found, a revoked one renewed.",
     )
     expired_is_renewed: bool = bug(
         "etcd#6570",
         "safety",
-        "A lease that has expired is renewed while its revocation is under way.",
+        "A lease that has expired is renewed while its revocation is in flight.",
     )
     checkpoint_is_not_cleared: bool = bug(
         "etcd lessor.go, Renew",
@@ -48,17 +48,17 @@ class Bugs:
     checkpointed_while_renewed: bool = bug(
         "found here",
         "safety",
-        "A lease is renewed while a checkpoint of it is under way: it gets only what was left then, here or at a new leader.",
+        "A lease is renewed while a checkpoint of it is in flight: it gets only what was left then, here or at a new leader.",
     )
     # reads
     read_index_id_reused: bool = bug(
         "etcd#20418",
         "reads",
-        "A read index that is asked for again keeps its id: with raft#397, late answers to the first try confirm later reads.",
+        "A read index that is retried keeps its id: with raft#397, delayed responses to the first try confirm later reads.",
     )
     # durability
     single_member_answers_before_sync: bool = bug(
-        "etcd#14370", "safety", "A cluster of one applies and answers while its write-ahead log is being written."
+        "etcd#14370", "safety", "A cluster of one applies and responds while its write-ahead log is being written."
     )
     defragment_without_consistent_index: bool = bug(
         "etcd#14685", "safety", "Defragmentation commits what was written without the consistent index: a crash applies it again."

@@ -14,12 +14,12 @@ class Bugs:
     containers_forgotten: bool = bug(
         "k/k#30972",
         "safety",
-        "Containers of pods that were deleted while their kubelet was away run on, beside those of their successors.",
+        "Containers of pods that were deleted while their kubelet was down keep running, with those of their successors.",
     )
     pods_deleted_by_name: bool = bug(
         "k/k#25169, k/k#25224",
         "safety",
-        "When its containers have ended, a pod is deleted by its name: a new one with the same name may go instead.",
+        "When its containers have stopped, a pod is deleted by its name: a new one with the same name may be deleted instead.",
     )
 
 

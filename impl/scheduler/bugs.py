@@ -23,7 +23,7 @@ class Bugs:
     missed_pod_deletions: bool = bug(
         "k/k#55587, k/k#69926",
         "liveness",
-        "A pod that was deleted while its watch was broken stays in the cache: its node never gets the room back.",
+        "A pod that was deleted while its watch was broken stays in the cache: its node never gets the capacity back.",
     )
     last_known_state_trusted: bool = bug(
         "k/k#85726, k/k#106102",
@@ -34,12 +34,12 @@ class Bugs:
     unknown_binding_forgotten: bool = bug(
         "k/k#100140",
         "safety",
-        "A binding without an answer counts as failed: the next pod gets the same room, though the first may be bound.",
+        "A binding without a response counts as failed: the next pod gets the same capacity, though the first may be bound.",
     )
     assumed_pods_expire: bool = bug(
         "k/k#106361",
         "safety",
-        "A pod that is bound, but was not seen on its node for 30 seconds, is forgotten: the next pod gets the same room.",
+        "An assumed pod whose binding is not observed for 30 seconds expires: the next pod gets the same capacity.",
     )
     assumed_pods_queued: bool = bug(
         "k/k#42063, k/k#46347",
@@ -61,13 +61,13 @@ class Bugs:
     nominated_after_eviction: bool = bug(
         "k/k#102339",
         "liveness",
-        "A pod is nominated when its victims are deleted, even if it is gone by then: it keeps the room forever.",
+        "A pod is nominated when its victims are deleted, even if it is deleted by then: it reserves the capacity forever.",
     )
     # several schedulers
     separate_caches: bool = bug(
         "k/k#60469",
         "safety",
-        "Each profile sees only the pods that it has assumed itself, like a program of its own: two of them fill the same room.",
+        "Each profile caches only the pods that it has assumed, like a separate process: two of them use the same capacity.",
     )
 
 

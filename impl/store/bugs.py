@@ -30,12 +30,12 @@ class Bugs:
     lone_tombstone_not_restored: bool = bug(
         "etcd#19179",
         "safety",
-        "A restart forgets a tombstone whose put was removed, and the compaction that goes on then removes it too.",
+        "A restart forgets a tombstone whose put was removed, and the resumed compaction then removes it too.",
     )
     second_change_compacted: bool = bug(
         "etcd#22376",
         "panic",
-        "Where one revision deletes and puts a key, a compaction at it removes the put's record: the next read ends the server.",
+        "Where one revision deletes and puts a key, a compaction at it removes the put's record: the next read panics.",
     )
     consistent_index_saved_apart: bool = bug(
         "etcd#13766", "safety", "The index of the last applied entry is committed before what the entry has changed."
@@ -52,7 +52,9 @@ class Bugs:
         "A put that keeps value or lease is checked against the state before the transaction, which has deleted the key by then.",
     )
     unknown_sort_target_accepted: bool = bug(
-        "etcd#13554", "panic", "A range with an unknown sort target is accepted, and ends the server when it sorts (before 3.6)."
+        "etcd#13554",
+        "panic",
+        "A range with an unknown sort target is accepted, and crashes the server when it sorts (before 3.6).",
     )
     keys_only_without_lease: bool = bug(
         "etcd#22209",
@@ -62,7 +64,7 @@ class Bugs:
     ranges_dropped_where_nobody_waits: bool = bug(
         "etcd#18667",
         "safety",
-        "A member that no client asked applies a transaction without its ranges, also where these make it fail elsewhere.",
+        "A member without a waiting client applies a transaction without its ranges, also where these make it fail elsewhere.",
     )
     # leases
     lease_forgotten_apart: bool = bug(
@@ -77,7 +79,7 @@ class Bugs:
     progress_not_synchronised: bool = bug(
         "etcd#15220",
         "safety",
-        "Progress requests are answered at once with the current revision, although events before it are still to be sent.",
+        "Progress requests get the current revision immediately, although events before it are still to be sent.",
     )
     told_revision_not_noted: bool = bug(
         "etcd#15271",
@@ -107,7 +109,7 @@ class Bugs:
     compacted_watch_blocks_progress: bool = bug(
         "found here",
         "liveness",
-        "A watch that was canceled by a compaction counts as not in step: progress requests of its stream have no answer.",
+        "A watch that was canceled by a compaction counts as unsynced: progress requests of its stream get no response.",
     )
 
 

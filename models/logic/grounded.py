@@ -99,7 +99,7 @@ class Grounding:
         solver.add(z3_terms.conjunction([condition for condition in conditions if condition is not True]))
         outcome = solver.check()
         if outcome == z3.unknown:
-            raise TimeoutError(f"no answer within {limit_s:g} s for universes {self.described()}")
+            raise TimeoutError(f"no result within {limit_s:g} s for universes {self.described()}")
         return solver.model() if outcome == z3.sat else None
 
     def described(self) -> str:

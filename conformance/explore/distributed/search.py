@@ -37,7 +37,7 @@ class DistributedExploration(Exploration):
         progress: Callable[[Exploration], object] | None = None,
     ) -> None:
         if model.recoverable or model.eventually:
-            raise ValueError("recoverable and eventually are judged with all states on one machine")
+            raise ValueError("recoverable and eventually are checked only with all states on one machine")
         super().__init__(model, limits, progress=progress)
         self._learner = Learner(model, self.steps, processes)
         self._gather, self._size = gather, size

@@ -9,7 +9,7 @@ from kubeproof.conformance.nodes.etcd_raft_go import PROGRAM, build, is_built, w
 from kubeproof.conformance.nodes.installed import CannotBeInstalled
 
 if not is_built() and shutil.which("go") is None:
-    print(f"left out: {why_not_built()}", file=sys.stderr)
+    print(f"skipped: {why_not_built()}", file=sys.stderr)
 else:
     try:
         build()

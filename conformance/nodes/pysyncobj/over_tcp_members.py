@@ -210,7 +210,7 @@ class ConnectedMembers(Members):
     def _receive(self, number: int, sender: int, message: Sent) -> None:
         line, process = self._line(sender, number), self._processes[number]
         if not line.held():
-            raise NotDelivered(f"nothing is under way from member {sender}")
+            raise NotDelivered(f"no message is in flight from member {sender}")
         passed, taken = frozen(line.let_pass()), process.taken
         if passed != message.body:
             raise NotDelivered(f"the next message from member {sender} is {in_brief(passed)}")

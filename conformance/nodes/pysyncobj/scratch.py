@@ -50,7 +50,7 @@ def retake(node: Node, settings: Settings, ways: Sequence[Way], *, over_tcp: boo
         for (position, asked, step), answer in zip(steps, answers, strict=True):
             if difference := _difference(node, members, asked, step, answer):
                 where = f"step {position}: member {asked.number}: {difference}"
-                raise InvalidInput(node.name, None, f"takes another way from scratch: {where}")
+                raise InvalidInput(node.name, None, f"diverges in a replay from scratch: {where}")
 
 
 def _local_steps(way: Way) -> Iterator[tuple[int, Asked, Step]]:
@@ -85,10 +85,10 @@ def _told(name: str, settings: Settings, schedules: list[list[Asked]], over_tcp:
             check=True,
         )
     except subprocess.TimeoutExpired as error:
-        raise InvalidInput(name, None, f"takes more than {TAKES_S:g} s to take a way again from scratch") from error
+        raise InvalidInput(name, None, f"takes more than {TAKES_S:g} s to replay a path from scratch") from error
     except subprocess.CalledProcessError as error:
         last = (error.stderr.decode(errors="replace").strip().splitlines() or ["nothing"])[-1]
-        raise InvalidInput(name, None, f"cannot take a way again from scratch: {last}") from error
+        raise InvalidInput(name, None, f"cannot replay a path from scratch: {last}") from error
     told: list[list[Told]] = pickle.loads(process.stdout)
     return told
 

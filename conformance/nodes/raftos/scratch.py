@@ -27,7 +27,7 @@ def retake(members: int, ways: Sequence[Way]) -> None:
     with ProcessPoolExecutor(1, get_context("spawn")) as fresh:
         for difference in fresh.map(first_difference, [members] * len(ways), ways):
             if difference is not None:
-                raise InvalidInput(RELEASE.name, None, f"takes another way from scratch: {difference}")
+                raise InvalidInput(RELEASE.name, None, f"diverges in a replay from scratch: {difference}")
 
 
 def first_difference(members: int, way: Way) -> str | None:

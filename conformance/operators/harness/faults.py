@@ -16,10 +16,10 @@ SENTENCES: dict[FaultKind, str] = {
     "lose-response": "the API server applies {write}, but responds with 504",
     "lag": "all watches of the operator lag from {write} on",
     "pause": "the leader is paused at {write}, another replica takes over, and the write arrives a step later",
-    "hold": "the operator's watch of {resource} stands still during {steps}",
+    "hold": "the operator's watch of {resource} stalls during {steps}",
     "expire": "the operator's watches miss {steps}, and end with 410 Gone",
     "down": "the operator is down during {steps}",
-    "stale-restart": "after {steps} the operator restarts on an API server that has seen {changes} of {resource}",
+    "stale-restart": "after {steps} the operator restarts on an API server that has observed {changes} of {resource}",
 }
 
 

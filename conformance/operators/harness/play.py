@@ -251,7 +251,7 @@ class Play:
     async def _arrive(self, late: LateWrite) -> None:
         """The write of a former leader arrives. It works on with what it has seen, as client-go does until its renewal fails."""
         self._late.remove(late)
-        self._log.note("process", f"the write of replica {late.replica.number}, which no longer leads, arrives", late.replica)
+        self._log.note("process", f"the write of replica {late.replica.number}, which is no longer leader, arrives", late.replica)
         late.replica.resume()
         self._lock_step.disturb()
         await self._lock_step.serve(late.replica, late.call)

@@ -232,7 +232,7 @@ class Stream:
         try:
             for response in self._call:
                 self._responses.put(as_json(response))
-            self._responses.put(Failed(UNAVAILABLE, "the server has ended the stream"))
+            self._responses.put(Failed(UNAVAILABLE, "the server has closed the stream"))
         except grpc.RpcError as error:
             self._responses.put(_failure(error))
 

@@ -29,7 +29,7 @@ def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, o
     """Write a Run, answers or a scenario to the file `out` (output.py). Raises CannotBeRecorded."""
     etcd = find(binary)
     if etcd is None:
-        raise CannotBeRecorded(f"{binary}: no such program" if binary else NOT_INSTALLED)
+        raise CannotBeRecorded(f"{binary}: no such executable" if binary else NOT_INSTALLED)
     try:
         with ended_by_signals(), open_output(out) as file:
             return _record(etcd, plan, format_, scenario, file)
@@ -69,4 +69,4 @@ def _record_scenario(etcd: str, name: str, file: BinaryIO) -> Recorded:
     if scenario is None:
         raise CannotBeRecorded(f"--scenario: expected one of {', '.join(SCENARIOS)}, got {name}")
     shows = scenario.record(name, etcd, file)
-    return Recorded(f"etcd {version_of(etcd)}, {name} ({scenario.about}): {'seen' if shows else 'not seen'}", shows)
+    return Recorded(f"etcd {version_of(etcd)}, {name} ({scenario.about}): {'reproduced' if shows else 'not reproduced'}", shows)

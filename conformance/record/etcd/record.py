@@ -197,7 +197,7 @@ def _inject(cluster: Cluster, plan: Plan, log: Log, done: Callable[[], bool]) ->
         for member in cluster.members:
             if not member.runs:
                 log.write("panic", member.name, reason=member.last_words())
-                raise EtcdFailed(f"{member.name} has ended by itself: {member.last_words()}")
+                raise EtcdFailed(f"{member.name} has exited unexpectedly: {member.last_words()}")
         if plan.faults and time.monotonic() > pause_until:
             FAULTS[random.choice(plan.faults)](cluster, random, log)
             pause_until = time.monotonic() + random.uniform(0.2, 0.8)
@@ -270,7 +270,7 @@ def record_answers(binary: str, plan: Plan, file: BinaryIO) -> str:
         for number in range(plan.operations):
             line = client.ask(*traffic.next())
             if line.get("err", {}).get("code") == UNAVAILABLE:
-                raise EtcdFailed(f"request {number} has no answer: {cluster.members[0].last_words()}")
+                raise EtcdFailed(f"request {number} got no response: {cluster.members[0].last_words()}")
             _write_line(file, {"i": number, **line})
             traffic.learn(line.get("resp", {}))
     return cluster.version

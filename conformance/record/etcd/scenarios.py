@@ -66,7 +66,7 @@ def run_case(name: str, binary: str, steps: tuple[Asked, ...]) -> JSON:
 
 def _death(member: Member) -> JSON:
     if not member.ends(DIE_S):
-        raise EtcdFailed(f"{member.name} does not answer, but has not ended")
+        raise EtcdFailed(f"{member.name} does not respond, but has not exited")
     died: JSON = {"server_died": True, "panic": member.last_words()}
     member.start()
     deadline = time.monotonic() + START_S
@@ -207,7 +207,7 @@ ALL = frozenset(Version)
 
 SCENARIOS = {
     "put-without-previous": Scenario(
-        "a transaction ends every member, and again at each start",
+        "a transaction crashes every member, and again at each start",
         ALL,
         _case(put_without_previous, lambda case: case.get("after_restart_on_same_data") == DIES_AGAIN),
     ),
@@ -222,7 +222,7 @@ SCENARIOS = {
         _case(two_changes_nested, _is_accepted),
     ),
     "live-key-compacted": Scenario(
-        "after such a revision a compaction removes a live key: a read ends the member, then the key is gone",
+        "after such a revision a compaction removes a live key: a read crashes the member, then the key is lost",
         ALL - {Version.V3_4},
         _case(
             live_key_compacted,
@@ -231,10 +231,10 @@ SCENARIOS = {
     ),
     "members-differ": Scenario("one member rejects a transaction that the others apply", ALL - {Version.V3_7}, members_differ),
     "silent-progress": Scenario(
-        "a canceled watch leaves progress requests without an answer", ALL - {Version.V3_4}, silent_progress
+        "a canceled watch leaves progress requests without a response", ALL - {Version.V3_4}, silent_progress
     ),
     "unknown-sort-target": Scenario(
-        "a range with an unknown sort target ends the member",
+        "a range with an unknown sort target crashes the member",
         frozenset((Version.V3_4, Version.V3_5)),
         _case(unknown_sort_target, lambda case: bool(case.get("server_died"))),
     ),

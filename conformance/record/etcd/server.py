@@ -112,7 +112,7 @@ class Member:
 
     def _signal(self, number: int) -> None:
         if self.process is None or not self.runs:
-            raise EtcdFailed(f"{self.name} has ended: {self.last_words()}")
+            raise EtcdFailed(f"{self.name} has exited: {self.last_words()}")
         self.process.send_signal(number)
 
     @property

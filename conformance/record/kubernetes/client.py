@@ -120,7 +120,7 @@ class Client:
             yield
         except (OSError, HTTPError, ValueError, RecursionError) as problem:
             self.close()
-            raise InvalidInput(self._access.url, None, f"no answer to {request}: {_reason(problem)}") from None
+            raise InvalidInput(self._access.url, None, f"no response to {request}: {_reason(problem)}") from None
 
 
 def _pools(settings: Settings) -> PoolManager:

@@ -67,7 +67,7 @@ def read_story(path: str) -> Story:
 def _line(path: str, number: int, value: dict[str, Any]) -> Line:
     for name, what in (("restart", "is restarted"), ("compact", "compacts its store")):
         if name in value:
-            raise InvalidInput(path, number, f"cannot be recorded: the server {what} here, which clients cannot ask for")
+            raise InvalidInput(path, number, f"cannot be recorded: the server {what} here, which clients cannot request")
     try:
         step = msgspec.convert(value, Step)
     except msgspec.ValidationError as error:

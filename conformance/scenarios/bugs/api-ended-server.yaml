@@ -1,4 +1,4 @@
-# The endpoints of the API servers keep one that has ended.
+# The endpoints of the API servers keep one that has exited.
 system: control-plane
 options: {cluster: ended-server}
 bugs: [ended_servers_keep_their_address]

@@ -1,4 +1,4 @@
-# The cache of a kind that never changes does not learn of new versions: after a restart its watches cannot go on.
+# The cache of a kind that never changes does not learn of new versions: after a restart its watches cannot resume.
 system: control-plane
 options: {cluster: idle-watch}
 bugs: [progress_only_by_own_changes]

@@ -1,4 +1,4 @@
-# Two candidates replace a Lease without having seen each other's update.
+# Two candidates replace a Lease without having read each other's update.
 system: control-plane
 options: {cluster: two-holders}
 bugs: [version_never_required]

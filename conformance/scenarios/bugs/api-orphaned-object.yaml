@@ -1,4 +1,4 @@
-# An API server that has seen the deletion of a namespace still creates objects in it.
+# An API server that has observed the deletion of a namespace still creates objects in it.
 system: control-plane
 options: {cluster: deleted-namespace}
 bugs: [deleted_namespace_remembered]

@@ -1,4 +1,4 @@
-# A cache is shown an old change again, and shows an object that is gone.
+# A cache receives an old change again, and serves a deleted object.
 system: control-plane
 options: {cluster: repeated-changes}
 bugs: [old_changes_taken_again]

@@ -1,4 +1,4 @@
-# A client that has seen lost writes resumes after them, and never receives the writes that have taken their place.
+# A client that has observed lost writes resumes after them, and never receives the writes that have replaced them.
 system: backup
 size: {writes: 3}
 expected: violated

@@ -1,4 +1,4 @@
-# The revision is bumped, but not marked as compacted: a client that has seen lost writes continues, and keeps them.
+# The revision is bumped, but not marked as compacted: a client that has observed lost writes continues, and keeps them.
 system: backup
 size: {writes: 3, bump: 4}
 options: {mark_compacted: false}

@@ -1,4 +1,4 @@
-# The revision begins again from that of the backup.
+# The revision starts again from that of the backup.
 system: backup
 size: {writes: 3}
 expected: violated

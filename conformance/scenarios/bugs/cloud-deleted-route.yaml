@@ -1,4 +1,4 @@
-# The route of a new node is deleted by a controller that has not seen the node yet.
+# The route of a new node is deleted by a controller that has not observed the node yet.
 system: control-plane
 options: {cluster: two-route-controllers}
 bugs: [unseen_nodes_without_routes]

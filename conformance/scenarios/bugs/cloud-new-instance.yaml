@@ -1,4 +1,4 @@
-# A new node is deleted because the cloud does not show its instance yet.
+# A new node is deleted because the cloud does not report its instance yet.
 system: control-plane
 options: {cluster: new-instance}
 bugs: [new_instances_missing]

@@ -1,4 +1,4 @@
-# A node is deleted by name, and the one that has taken its place goes.
+# A node is deleted by name, and its successor is deleted instead.
 system: control-plane
 options: {cluster: renewed-instance}
 bugs: [nodes_deleted_by_name]

@@ -1,4 +1,4 @@
-# After a break a watch begins with an older state than before.
+# After a break a watch starts with an older state than before.
 system: control-plane
 options: {cluster: replica-set-break}
 bugs: [any_state_after_a_break]

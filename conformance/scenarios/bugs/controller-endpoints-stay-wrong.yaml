@@ -1,4 +1,4 @@
-# A pod is not ready and ready again, faster than the controller sees its own endpoints: they stay wrong.
+# A pod is not ready and ready again, faster than the controller observes its own endpoints: they stay wrong.
 system: control-plane
 options: {cluster: endpoints}
 bugs: [own_writes_not_awaited]

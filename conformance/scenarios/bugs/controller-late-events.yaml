@@ -1,4 +1,4 @@
-# Events about pods are late for more than five minutes, and the ReplicaSet creates them again.
+# Events about pods are delayed for more than five minutes, and the ReplicaSet creates them again.
 system: control-plane
 options: {cluster: late-events}
 bugs: [own_writes_awaited_briefly]

@@ -1,4 +1,4 @@
-# A StatefulSet creates the second pod because it has seen the first one as ready.
+# A StatefulSet creates the second pod because its cache has the first one as ready.
 system: control-plane
 options: {cluster: stateful-set}
 bugs: [past_readiness_trusted]

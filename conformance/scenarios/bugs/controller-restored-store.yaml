@@ -1,4 +1,4 @@
-# The store is restored from a backup, and a controller goes on with its old watches: it sees pods that are gone.
+# The store is restored from a backup, and a controller resumes its old watches: its cache keeps pods that no longer exist.
 system: control-plane
 options: {cluster: restored-store}
 expected: violated

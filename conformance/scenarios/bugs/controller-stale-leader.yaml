@@ -1,4 +1,4 @@
-# A new leader begins with an old state, and creates a pod again.
+# A new leader starts with a stale cache, and creates a pod again.
 system: control-plane
 options: {cluster: replica-set-crash}
 bugs: [any_state_at_the_start]

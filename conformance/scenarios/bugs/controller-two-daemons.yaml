@@ -1,4 +1,4 @@
-# A DaemonSet is synced again before its controller has seen the pod that it has created.
+# A DaemonSet is synced again before its controller has observed the pod that it has created.
 system: control-plane
 options: {cluster: daemon-set}
 bugs: [own_writes_not_awaited]

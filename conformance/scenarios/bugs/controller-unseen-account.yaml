@@ -1,4 +1,4 @@
-# A token is deleted whose service account the controller has not seen yet.
+# A token is deleted whose service account the controller has not observed yet.
 system: control-plane
 options: {cluster: account-and-token}
 bugs: [unseen_accounts_missing]

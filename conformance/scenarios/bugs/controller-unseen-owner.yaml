@@ -1,4 +1,4 @@
-# The garbage collector deletes an object whose owner it has not seen yet.
+# The garbage collector deletes an object whose owner it has not observed yet.
 system: control-plane
 options: {cluster: owner-and-child}
 bugs: [unseen_owners_missing]

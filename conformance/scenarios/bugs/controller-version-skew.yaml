@@ -1,4 +1,4 @@
-# Masters are upgraded one after the other, and a new controller manager leads while API servers are old.
+# Control-plane nodes are upgraded one by one, and a new controller manager is leader while API servers are old.
 system: control-plane
 options: {cluster: rolling-upgrade}
 expected: violated

@@ -1,4 +1,4 @@
-# NewLeaderElector accepts timing under which a leader works longer than its lease lasts.
+# NewLeaderElector accepts timing under which a leader is active longer than its lease lasts.
 system: election
 size: {lease_duration: 5, renew_deadline: 4, retry_period: 3}
 expected: violated

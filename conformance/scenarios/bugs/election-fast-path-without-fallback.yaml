@@ -1,4 +1,4 @@
-# A renewal was applied but not answered, and the leader tries the old version again until it has lost the lease.
+# A renewal was applied without a response, and the leader tries the old version again until it has lost the lease.
 system: election
 size: {lease_duration: 5, renew_deadline: 2, retry_period: 1, candidates: 1, request_timeout: 1, failures: 1}
 options: {latency: true, recovery: true}

@@ -1,5 +1,5 @@
-# Without Recovery a leader that could not renew in time returns from Run, even if nobody has taken its lease: in the end nobody
-# leads.
+# Without Recovery a leader that could not renew in time returns from Run, even if no other has taken its lease: in the end there is
+# no leader.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1}
 options: {recovery: true}

@@ -1,4 +1,4 @@
-# Run returns when the lease is lost; an elector that does not call it again never leads again.
+# Run returns when the lease is lost; an elector that does not call it again never becomes leader again.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1}
 options: {recovery: true}

@@ -1,4 +1,4 @@
-# The context of the guarded work does not end while its leader recovers: without the write gate it works at the same time as the
+# The context of the guarded work does not end while its leader recovers: without the write gate it is active at the same time as the
 # next leader.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1}

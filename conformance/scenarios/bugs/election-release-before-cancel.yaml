@@ -1,4 +1,4 @@
-# A leader that has lost its lease releases it, for up to a renew deadline, before it ends the guarded context.
+# A leader that has lost its lease releases it, for up to a renew deadline, before it cancels the guarded context.
 system: election
 size: {lease_duration: 7, renew_deadline: 5, retry_period: 1}
 options: {release_on_cancel: true, any_release: true}

@@ -1,4 +1,4 @@
-# The consequence with a third candidate, without any pause: the leader whose record was cleared works at the same time as the
+# The consequence with a third candidate, without any pause: the leader whose record was cleared is active at the same time as the
 # one that found the lease free.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1, candidates: 3, cancels: 1}

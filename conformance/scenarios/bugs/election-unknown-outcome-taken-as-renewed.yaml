@@ -1,4 +1,4 @@
-# A renewal without an answer counts as applied.
+# A renewal without a response counts as applied.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1, failures: 2}
 bugs: [unknown_outcome_taken_as_renewed]

@@ -1,4 +1,4 @@
-# Two candidates that saw the lease expire both get it.
+# Two candidates that observed the lease expire both get it.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1}
 options: {restart: true}

@@ -1,4 +1,4 @@
-# A cluster of one answers before its entry is synced, and crashes.
+# A cluster of one responds before its entry is synced, and crashes.
 system: etcd
 size: {proposals: 1, crashes: 1, stepwise: 1}
 bugs: [single_member_answers_before_sync]

@@ -1,4 +1,4 @@
-# A follower sends two requests with the same id. Late parts of the first answer confirm the second at a leader that was deposed
+# A follower sends two requests with the same id. Delayed parts of the first response confirm the second at a leader that was deposed
 # since, and with it a read that arrived there after a write elsewhere.
 system: etcd
 size: {members: 3, terms: 3, proposals: 1, reads: 1, read_retries: 2, candidates: 1}

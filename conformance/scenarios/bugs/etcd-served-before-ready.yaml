@@ -1,4 +1,4 @@
-# A cluster of one answers a read before it knows what it had committed before its restart: Raft confirms reads of a single voter
+# A cluster of one serves a read before it knows what it had committed before its restart: Raft confirms reads of a single voter
 # immediately.
 system: etcd
 size: {terms: 3, proposals: 1, reads: 1, crashes: 1, stepwise: 1}

@@ -1,4 +1,4 @@
-# The owner of a lock works on after its lease has expired, and writes after the next owner.
+# The owner of a lock stays active after its lease has expired, and writes after the next owner.
 system: lease
 size: {members: 1, terms: 1, clients: 2}
 options: {lock: true}

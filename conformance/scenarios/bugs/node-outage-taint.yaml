@@ -1,4 +1,4 @@
-# All nodes fall silent at once, and the pods of one of them are evicted.
+# All nodes become unreachable together, and the pods of one of them are evicted.
 system: control-plane
 options: {cluster: total-outage}
 bugs: [outage_leaves_taint]

@@ -1,4 +1,4 @@
-# The node controller crashes after it has declared a node silent, and before it has marked the pods.
+# The node controller crashes after it has declared a node unreachable, and before it has marked the pods.
 system: control-plane
 options: {cluster: silent-node}
 bugs: [pods_marked_once]

@@ -1,4 +1,4 @@
-# The controller has not seen that a node renews its Lease, and declares it silent.
+# The controller has not observed that a node renews its Lease, and declares it unreachable.
 system: control-plane
 options: {cluster: renewed-lease}
 bugs: [unseen_renewals_missing]

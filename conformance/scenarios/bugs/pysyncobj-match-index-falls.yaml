@@ -1,4 +1,4 @@
-# A leader takes over a lower match index from an answer that was overtaken.
+# A leader takes over a lower match index from a response that was overtaken.
 system: cluster
 node: pysyncobj-0.3.11
 size: {members: 2, terms: 2, proposals: 2, capacity: 3, breaks: 1}

@@ -1,4 +1,4 @@
-# A successful answer does not move the next index: the leader sends again what it knows the follower to have.
+# A successful response does not move the next index: the leader sends again what it knows the follower to have.
 system: cluster
 node: pysyncobj-0.3.11
 size: {members: 2, terms: 2, proposals: 2, capacity: 3, breaks: 1}

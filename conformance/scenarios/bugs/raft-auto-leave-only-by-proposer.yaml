@@ -1,4 +1,4 @@
-# The leader that has proposed a joint membership is deposed, and nobody ever leaves it.
+# The leader that has proposed a joint membership is deposed, and no successor ever leaves it.
 system: raft
 size: {members: 3, learners: 1, terms: 3, changes: 1, heartbeats: 1, messages: 3}
 options: {replace: true, elected: true, recovery: true}

@@ -1,4 +1,4 @@
-# A leader answers a read under its lease while another one is elected and commits: the lease trusts the clocks.
+# A leader serves a read under its lease while another one is elected and commits: the lease trusts the clocks.
 system: raft
 size: {members: 3, terms: 2, reads: 1, candidates: 1, messages: 4}
 options: {check_quorum: true, lease_based_reads: true, elected: true}

@@ -1,4 +1,4 @@
-# A new leader answers a read before it has committed an entry of its term, and does not know its predecessor's last commit.
+# A new leader serves a read before it has committed an entry of its term, and does not know its predecessor's last commit.
 system: raft
 size: {members: 3, terms: 2, proposals: 1, reads: 1, candidates: 1, messages: 4}
 options: {elected: true}

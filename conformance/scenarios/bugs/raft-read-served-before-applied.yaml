@@ -1,4 +1,4 @@
-# A confirmed read is answered before its index is applied.
+# A confirmed read is served before its index is applied.
 system: raft
 size: {members: 3, terms: 1, proposals: 1, reads: 1, messages: 4}
 options: {elected: true}

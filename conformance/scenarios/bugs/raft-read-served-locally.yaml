@@ -1,4 +1,4 @@
-# A read is answered from local state.
+# A read is served from local state.
 system: raft
 size: {members: 3, terms: 1, proposals: 1, reads: 1, messages: 4}
 options: {elected: true}

@@ -1,4 +1,4 @@
-# A leader that has removed itself continues to lead: its heartbeats keep the others from electing one that accepts proposals.
+# A leader that has removed itself stays leader: its heartbeats keep the others from electing one that accepts proposals.
 system: raft
 size: {members: 3, terms: 2, changes: 1, candidates: 1, messages: 3}
 options: {remove_leader: true, check_quorum: true, elected: true, recovery: true}

@@ -1,4 +1,4 @@
-# A pod is evicted for one that cannot run in its place, since another one is ending.
+# A pod is evicted for one that cannot run on its node, since another one is terminating.
 system: control-plane
 options: {cluster: ending-pod}
 bugs: [terminating_pods_leave_domains]

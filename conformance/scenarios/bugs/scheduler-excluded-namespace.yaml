@@ -1,4 +1,4 @@
-# A pod runs beside one of a namespace that its affinity excludes.
+# A pod runs with one of a namespace that its affinity excludes.
 system: control-plane
 options: {cluster: excluded-namespace}
 bugs: [excluded_namespaces_match]

@@ -1,4 +1,4 @@
-# The event about a binding is late, and the next pod gets the same room.
+# The event about a binding is delayed, and the next pod gets the same capacity.
 system: control-plane
 options: {cluster: late-binding}
 bugs: [assumed_pods_expire]

@@ -1,4 +1,4 @@
-# A pod is deleted while the watch is broken, and its room stays taken.
+# A pod is deleted while the watch is broken, and its capacity stays reserved.
 system: control-plane
 options: {cluster: deleted-pod}
 bugs: [missed_pod_deletions]

@@ -1,4 +1,4 @@
-# A nominated pod whose volume claim is gone keeps its room, and another one waits beside an empty node.
+# A nominated pod whose volume claim is deleted keeps its capacity, and another one waits although a node is empty.
 system: control-plane
 options: {cluster: impossible-pod}
 bugs: [nomination_outlives_rejection]

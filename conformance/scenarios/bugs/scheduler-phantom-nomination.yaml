@@ -1,4 +1,4 @@
-# A pod is gone when its victims are: its nomination stays.
+# A pod is deleted together with its victims: its nomination stays.
 system: control-plane
 options: {cluster: deleted-preemptor}
 bugs: [nominated_after_eviction]

@@ -1,4 +1,4 @@
-# A pod takes the place of a nominated pod that must not run beside it.
+# A pod is bound to the node of a nominated pod that must not run with it.
 system: control-plane
 options: {cluster: promised-place}
 bugs: [nominated_anti_affinity_unseen]

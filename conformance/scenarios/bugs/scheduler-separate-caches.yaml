@@ -1,4 +1,4 @@
-# Two profiles do not see each other's pods that are about to be bound.
+# Two profiles do not observe each other's assumed pods.
 system: control-plane
 options: {cluster: two-profiles}
 bugs: [separate_caches]

@@ -1,4 +1,4 @@
-# In a small cluster nobody is preempted, since a tenth of its nodes is none.
+# In a small cluster no pod is preempted, since a tenth of its nodes is none.
 system: control-plane
 options: {cluster: small-cluster}
 bugs: [small_clusters_spared]

@@ -1,4 +1,4 @@
-# A scheduler has lost its lease and still binds pods, while the next one leads: both fill the same room.
+# A scheduler has lost its lease and still binds pods, while the next one is leader: both use the same capacity.
 system: control-plane
 options: {cluster: two-schedulers}
 expected: violated

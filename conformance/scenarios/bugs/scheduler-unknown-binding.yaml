@@ -1,4 +1,4 @@
-# The answer to a binding gets lost, and the next pod gets the same room.
+# The response to a binding is lost, and the next pod gets the same capacity.
 system: control-plane
 options: {cluster: unknown-binding}
 bugs: [unknown_binding_forgotten]

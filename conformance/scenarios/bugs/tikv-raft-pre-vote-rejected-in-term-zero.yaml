@@ -1,5 +1,5 @@
 # A new member rejects the PreVote of one with a lower priority. The rejection has term 0, which the library refuses to send.
-# No release has a fix. The control follows the maintainers' advice, and begins in term 1.
+# No release has a fix. The control follows the maintainers' advice, and starts in term 1.
 system: raft-nodes
 node: tikv-raft
 size: {members: 3, terms: 2, messages: 3}

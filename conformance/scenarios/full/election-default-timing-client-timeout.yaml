@@ -1,4 +1,4 @@
-# client-go's default timing, and the client timeout of the control plane's components: a renewal whose answer takes long makes two leaders.
+# client-go's default timing, and the client timeout of the control plane's components: a renewal with a slow response makes two leaders.
 system: election
 size: {lease_duration: 15, renew_deadline: 10, retry_period: 2, request_timeout: 5, failures: 1}
 options: {latency: true}

@@ -1,4 +1,4 @@
-# Three candidates that are started again, a leader that is told to stop, a request or answer that is lost.
+# Three candidates that are started again, a leader that is told to stop, a request or response that is lost.
 system: election
 size: {candidates: 3, lease_duration: 5, renew_deadline: 2, retry_period: 1, request_timeout: 1, cancels: 1, failures: 1}
 options: {latency: true, release_on_cancel: true, release_only_own: true, cancel_before_release: true, restart: true, symmetry: true}

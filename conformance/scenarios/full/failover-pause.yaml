@@ -1,4 +1,4 @@
-# A leader is paused until another one has taken over, and then works on: two work at the same time, and there may be too many pods.
+# A leader is paused until another one has taken over, and then resumes: two are active at the same time, and there may be too many pods.
 system: failover
 size: {masters: 2}
 options: {fault: pause}

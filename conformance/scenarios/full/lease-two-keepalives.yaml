@@ -1,4 +1,4 @@
-# Two keepalives in flight at once, at either leader.
+# Two keepalives in flight concurrently, at either leader.
 system: lease
 size: {keepalives: 2, ticks: 3}
 expected: holds

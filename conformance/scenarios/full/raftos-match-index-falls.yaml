@@ -1,4 +1,4 @@
-# A leader takes over a lower match index from an answer that was overtaken (raftos#25).
+# A leader takes over a lower match index from a response that was overtaken (raftos#25).
 system: cluster
 node: raftos-0.2.6
 size: {members: 3, terms: 1, candidates: 1, proposals: 1, messages: 4}

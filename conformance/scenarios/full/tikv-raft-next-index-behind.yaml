@@ -1,4 +1,4 @@
-# A late rejection makes a leader resend entries that the follower has acknowledged.
+# A delayed rejection makes a leader resend entries that the follower has acknowledged.
 system: raft-nodes
 node: tikv-raft
 size: {members: 2, terms: 1, proposals: 2, heartbeats: 1, messages: 3}

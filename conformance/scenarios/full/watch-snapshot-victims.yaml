@@ -1,4 +1,4 @@
-# Two watches on a stream with room for one response, through a snapshot and a compaction.
+# Two watches on a stream with capacity for one response, through a snapshot and a compaction.
 system: watch
 size: {members: 2, watches: 2, compactions: 1, snapshots: 1}
 options: {mixed: true}

@@ -1,4 +1,4 @@
-# The answer to a binding gets lost, and the scheduler keeps the room until it has looked.
+# The response to a binding is lost, and the scheduler reserves the capacity until it has read the pod.
 system: control-plane
 options: {cluster: unknown-binding}
 expected: holds

@@ -1,4 +1,4 @@
-# A pod becomes ready again faster than its endpoints are seen: they become right all the same.
+# A pod becomes ready again faster than its endpoints are observed: they become right all the same.
 system: control-plane
 options: {cluster: endpoints}
 expected: holds

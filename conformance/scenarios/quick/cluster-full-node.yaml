@@ -1,4 +1,4 @@
-# A node has been given more pods than it has room for. Its kubelet runs one of them.
+# A node has been given more pods than it has capacity for. Its kubelet runs one of them.
 system: control-plane
 options: {cluster: full-node}
 expected: holds

@@ -1,4 +1,4 @@
-# A deleted pod keeps its name until its containers have ended, and then another one gets it.
+# A deleted pod keeps its name until its containers have stopped, and then another one gets it.
 system: control-plane
 options: {cluster: ended-pod}
 expected: holds

@@ -1,4 +1,4 @@
-# An API server that has seen the deletion of a namespace creates nothing in it.
+# An API server that has observed the deletion of a namespace creates nothing in it.
 system: control-plane
 options: {cluster: deleted-namespace}
 expected: holds

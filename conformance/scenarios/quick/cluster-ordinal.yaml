@@ -1,4 +1,4 @@
-# The pod of a StatefulSet fails and is replaced, and a late deletion leaves the new one alone.
+# The pod of a StatefulSet fails and is replaced, and a delayed deletion leaves the new one alone.
 system: control-plane
 options: {cluster: failed-ordinal}
 expected: holds

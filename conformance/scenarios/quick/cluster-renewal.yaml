@@ -1,4 +1,4 @@
-# A node renews its Lease, which the node controller observes late, and is not declared silent.
+# A node renews its Lease, which the node controller observes late, and is not declared unreachable.
 system: control-plane
 options: {cluster: renewed-lease}
 expected: holds

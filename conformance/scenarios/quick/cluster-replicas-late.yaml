@@ -1,4 +1,4 @@
-# The same, and one write arrives while everything else goes on.
+# The same, and one write is delayed while everything else continues.
 system: control-plane
 options: {cluster: replica-set-crash}
 size: {late: 1}

@@ -1,4 +1,4 @@
-# The watches of a controller break. It goes on with the newest state, whichever API server answers.
+# The watches of a controller break. It resumes with the latest state, whichever API server responds.
 system: control-plane
 options: {cluster: replica-set-break}
 expected: holds

@@ -1,4 +1,4 @@
-# A controller manager crashes, and the next one begins with the newest state: there are never too many pods.
+# A controller manager crashes, and the next one starts with the latest state: there are never too many pods.
 system: control-plane
 options: {cluster: replica-set-crash}
 expected: holds

@@ -1,4 +1,4 @@
-# The node controller crashes between any two writes, and the next one marks the pods of a silent node.
+# The node controller crashes between any two writes, and the next one marks the pods of an unreachable node.
 system: control-plane
 options: {cluster: silent-node}
 expected: holds

@@ -1,4 +1,4 @@
-# One candidate crashes, and another one that still runs eventually leads.
+# One candidate crashes, and another one that still runs eventually becomes leader.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1, crashes: 1}
 options: {progress: true}

@@ -1,4 +1,4 @@
-# A leader that gives up releases its Lease while its work goes on, as client-go does. The specification rejects only the release.
+# A leader that steps down releases its Lease while its work continues, as client-go does. The specification rejects only the release.
 system: election
 size: {candidates: 1, lease_duration: 6, renew_deadline: 2, retry_period: 1}
 options: {release_on_cancel: true}

@@ -1,4 +1,4 @@
-# The timing of many operators with a lease that is only as long as a leader may work after its last renewal: 26 + 107.
+# The timing of many operators with a lease that is only as long as a leader may be active after its last renewal: 26 + 107.
 system: election
 size: {lease_duration: 133, renew_deadline: 107, retry_period: 26}
 expected: violated

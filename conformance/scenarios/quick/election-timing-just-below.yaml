@@ -1,4 +1,4 @@
-# A lease as long as the retry period and the renew deadline: at one tick two lead.
+# A lease as long as the retry period and the renew deadline: at one tick there are two leaders.
 system: election
 size: {lease_duration: 3, renew_deadline: 2, retry_period: 1}
 expected: violated

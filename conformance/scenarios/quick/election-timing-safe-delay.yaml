@@ -1,4 +1,4 @@
-# The shortest safe lease if answers take up to a tick, and two of them are lost.
+# The shortest safe lease if responses take up to a tick, and two of them are lost.
 system: election
 size: {lease_duration: 5, renew_deadline: 2, retry_period: 1, request_timeout: 1, failures: 2}
 options: {latency: true}

@@ -1,4 +1,4 @@
-# Clocks run at different rates: that of a member runs up to twice as fast as real time, or stands still.
+# Clocks run at different rates: that of a member runs up to twice as fast as real time, or stops.
 system: lease
 size: {clock_ratio: 2, ticks: 2, keepalives: 1}
 options: {slow_clocks: true}

@@ -1,4 +1,4 @@
-# A leader crashes, and applies its uncommitted entries again; clients that waited for an answer get none.
+# A leader crashes, and applies its uncommitted entries again; clients that waited for a response get none.
 system: lease
 size: {members: 1, crashes: 1, keepalives: 1}
 options: {recovery: true}

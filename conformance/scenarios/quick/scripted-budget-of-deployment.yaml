@@ -1,4 +1,4 @@
-# A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is gone.
+# A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is deleted.
 system: scripted
 options: {script: budget-of-deployment}
 expected: holds

@@ -1,4 +1,4 @@
-# Four pods, of which two must stay, are evicted by two users at once, while one fails and recovers.
+# Four pods, of which two must stay, are evicted by two users concurrently, while one fails and recovers.
 system: scripted
 options: {script: budget, races: true, delays: true, crashes: true}
 expected: holds

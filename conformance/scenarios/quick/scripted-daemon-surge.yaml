@@ -1,4 +1,4 @@
-# A DaemonSet starts each new pod beside the old one, first with an image that is never ready.
+# A DaemonSet starts each new pod while the old one runs, first with an image that is never ready.
 system: scripted
 options: {script: daemon-surge, delays: true}
 expected: holds

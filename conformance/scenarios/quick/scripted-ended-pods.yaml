@@ -1,4 +1,4 @@
-# More pods end than the garbage collector keeps, beside an older one that runs.
+# More pods terminate than the garbage collector keeps, while an older one runs.
 system: scripted
 options: {script: ended-pods}
 expected: holds

@@ -1,4 +1,4 @@
-# One index of an indexed Job fails until it is given up, while the others succeed.
+# One index of an indexed Job fails until it reaches its backoff limit, while the others succeed.
 system: scripted
 options: {script: indexed-job, crashes: true}
 expected: holds

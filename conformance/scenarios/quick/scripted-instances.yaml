@@ -1,4 +1,4 @@
-# Nodes are not ready, whose instances run, are shut down, are new, or are gone. One of the last is replaced.
+# Nodes are not ready, whose instances run, are shut down, are new, or are deleted. One of the last is replaced.
 system: scripted
 options: {script: instances, races: true, delays: true, errors: true}
 expected: holds

@@ -1,4 +1,4 @@
-# A kubelet gets more pods than its node has capacity for, and ends pods that are slow to stop or are replaced.
+# A kubelet gets more pods than its node has capacity for, and terminates pods that are slow to stop or are replaced.
 system: scripted
 options: {script: kubelet, races: true, delays: true, crashes: true}
 expected: holds

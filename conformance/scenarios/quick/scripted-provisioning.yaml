@@ -1,4 +1,4 @@
-# Disks are provisioned at once or for a pod, in zones that their classes allow. They grow, and their claims are deleted.
+# Disks are provisioned immediately or for a pod, in zones that their classes allow. They grow, and their claims are deleted.
 system: scripted
 options: {script: provisioning}
 expected: holds

@@ -1,4 +1,4 @@
-# Two of three nodes fall silent, and then the last one, too. Then they come back.
+# Two of three nodes become unreachable, and then the last one, too. Then they come back.
 system: scripted
 options: {script: silent-nodes, delays: true}
 expected: holds

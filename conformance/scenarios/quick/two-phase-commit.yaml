@@ -1,4 +1,4 @@
-# Nobody commits while somebody else aborts. The counts are those that Stateright pins for its version of the model.
+# No resource manager commits while another aborts. The counts are those that Stateright pins for its version of the model.
 system: two-phase-commit
 size: {managers: 3}
 expected: holds

@@ -1,4 +1,4 @@
-# Watches without deletions, and room for two responses.
+# Watches without deletions, and capacity for two responses.
 system: watch
 size: {watches: 2, breaks: 1, room: 2, proposals: 4}
 options: {mixed: true, filters: true}

@@ -1,4 +1,4 @@
-# Two watches share a stream with room for one response, with transactions, deletions and other keys.
+# Two watches share a stream with capacity for one response, with transactions, deletions and other keys.
 system: watch
 size: {watches: 2, breaks: 1, progress: 1}
 options: {mixed: true}

@@ -81,7 +81,7 @@ def model(servers: int = 1, clients: int = 2) -> Model:
         sometimes=(
             Property(
                 "reads_anothers",
-                "Somebody reads what somebody else wrote.",
+                "A client reads what another one wrote.",
                 lambda *states: any(reads_anothers(state, component) for component, state in enumerate(states)),
                 None,
             ),

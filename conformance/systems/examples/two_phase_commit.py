@@ -83,6 +83,6 @@ def model(managers: int = 3) -> Model:
         ("coordinator", *(f"manager {number}" for number in range(1, managers + 1))),
         Network.KEPT,
         messages_max=2 * managers,
-        always=(Property("consistent", "Nobody commits while somebody else aborts.", consistent, 2),),
+        always=(Property("consistent", "No resource manager commits while another aborts.", consistent, 2),),
         sometimes=(everybody("committed"), everybody("aborted")),
     )

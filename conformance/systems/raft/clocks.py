@@ -156,5 +156,7 @@ def _steps_down(state: Position) -> bool:
 def model() -> Model:
     """Build the model."""
     steps_down = Property("steps_down_in_time", "A leader without a quorum steps down within two election timeouts.", _steps_down)
-    succeeded = Property("a_successor", "Another member leads.", lambda state: any(other.leads for other in state.members[1:]))
+    succeeded = Property(
+        "a_successor", "Another member is leader.", lambda state: any(other.leads for other in state.members[1:])
+    )
     return Model(Clocks(), ("cluster",), messages_max=0, always=(steps_down,), sometimes=(succeeded,))

@@ -46,21 +46,19 @@ WORKLOADS = {
         ("pods", "nodes"),
         {"scheduler": agents.SCHEDULER},
     ),
-    "backlog": Workload(
-        "more pods are wanted than there is room for, and take whatever becomes free", (backlog.Planners,), ("pods",)
-    ),
+    "backlog": Workload("more pods are wanted than fit, and take whatever becomes free", (backlog.Planners,), ("pods",)),
     "databases": Workload(
         "StatefulSets are scaled up and down, and their pods are deleted", (databases.Administrators,), ("pods",)
     ),
     "inventory": Workload(
-        "operators close nodes and open them again, and create their Nodes anew each time", (inventory.Operators,), ("nodes",)
+        "administrators taint and untaint nodes, and recreate their Nodes each time", (inventory.Operators,), ("nodes",)
     ),
     "joining": Workload("new nodes are ready only when the cloud knows their machines", flags={"waits_for_cloud": True}),
     "legacy": Workload(
         "components elect their leaders as old ones do, whose requests have no timeout", flags={"has_old_elections": True}
     ),
     "losses": Workload(
-        "two nodes fail for good, and one of three masters; a DaemonSet runs on all nodes",
+        "two nodes fail permanently, and one of three control-plane nodes; a DaemonSet runs on all nodes",
         (losses.Operators,),
         ("nodes",),
         flags={"node_eviction_rate": 1.0},
@@ -82,13 +80,13 @@ WORKLOADS = {
         happens=pool.Pool,
     ),
     "priorities": Workload(
-        "urgent pods come and go, and take the place of agents (with `agents`)",
+        "urgent pods come and go, and preempt agents (with `agents`)",
         (priorities.Inspectors,),
         flags={"scheduler": priorities.SCHEDULER},
     ),
     "quotas": Workload("a team creates and deletes Secrets in a namespace with a ResourceQuota", (quotas.Team,)),
     "reservations": Workload(
-        "operators keep three nodes closed for longer, and create their Nodes anew each time",
+        "administrators keep three nodes tainted for longer, and recreate their Nodes each time",
         (inventory.Patient, inventory.Patient, inventory.Patient),
     ),
     "scripts": Workload(
@@ -96,7 +94,7 @@ WORKLOADS = {
         (scripts.Counter, scripts.Counter, scripts.Placer, scripts.Publisher, scripts.Publisher),
     ),
     "tuned": Workload(
-        "components use all API servers, which remember few changes; those of the first master have long Leases",
+        "components use all API servers, which remember few changes; those of the first node have long Leases",
         flags={"history": 5, "lease_durations_s": (60,), "is_balanced": True},
     ),
 }

@@ -32,7 +32,7 @@ class PluginBugs:
     nominated_anti_affinity_unseen: bool = bug(
         "interpodaffinity/filtering.go, PreFilter",
         "safety",
-        "A pod takes the place of a nominated pod that has anti-affinity against it.",
+        "A pod is bound to the node of a nominated pod that has anti-affinity against it.",
     )
     claims_of_others_freed: bool = bug(
         "volumerestrictions/volume_restrictions.go, updateWithPod",
@@ -48,7 +48,7 @@ class PluginBugs:
     nomination_outlives_rejection: bool = bug(
         "dynamicresources/dynamicresources.go, PostFilter",
         "liveness",
-        "A nominated pod that PreFilter rejects for all nodes keeps its nomination, and the room that goes with it.",
+        "A nominated pod that PreFilter rejects for all nodes keeps its nomination, and the capacity that it reserves.",
     )
     empty_selector_spreads_nothing: bool = bug(
         "k/k#141339",
@@ -63,7 +63,7 @@ class PluginBugs:
     small_clusters_spared: bool = bug(
         "preemption/types.go, candidateList",
         "liveness",
-        "With minCandidateNodesAbsolute 0, nobody is preempted if minCandidateNodesPercentage of the nodes is less than one.",
+        "With minCandidateNodesAbsolute 0, no pod is preempted if minCandidateNodesPercentage of the nodes is less than one.",
     )
     changes_overlooked: bool = bug(
         "k/k#139161, k/k#141354",

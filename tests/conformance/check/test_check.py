@@ -99,7 +99,7 @@ def test_a_run_that_is_violated() -> None:
     assert [item["file"] for item in result["evidence"]] == [str(BAD)] * len(result["evidence"])
     assert result["evidence"][-1]["line"] == result["line"]
     assert "expected" in result["message"]
-    assert "seen" in result["message"]
+    assert ", got " in result["message"]
 
 
 def test_a_run_that_is_invalid(tmp_path: Path) -> None:
@@ -170,10 +170,10 @@ def test_what_follows_a_violation_of_a_trace_does_not_hide_it(tmp_path: Path, ba
     [
         (b"", 1, "got an empty file"),
         (b"\n\r\n  \n", 1, "got an empty file"),
-        (b"rubbish\n", 1, "expected a recording in one of the formats run, etcd-raft, "),
-        (bytes(range(256)) * 9, 1, "expected a recording in one of the formats run, etcd-raft, "),
+        (b"rubbish\n", 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
+        (bytes(range(256)) * 9, 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
         (b"[" * 100_000, 1, "expected one JSON object a line"),
-        (b'{"a":' * 100_000, 1, "expected a recording in one of the formats run, etcd-raft, "),
+        (b'{"a":' * 100_000, 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
         (b"[]\n", 1, "expected one JSON object a line"),
         (b"{}\n{}\n", 1, "got '{}'"),
         (HEADER, None, "expected events after the first line, found none"),
@@ -214,7 +214,7 @@ def test_windows_line_ends_and_byte_order_mark(tmp_path: Path, lines: Any, pack:
 def test_a_last_line_that_is_cut_off_is_left_out(tmp_path: Path, lines: Any) -> None:
     result = fields(check_bytes(tmp_path, b"".join(lines())[:-20]))
     assert (result["verdict"], result["events"]) == ("holds", 199)
-    assert result["message"] == "the last line is cut off and was left out"
+    assert result["message"] == "the last line is truncated and was skipped"
 
 
 @pytest.mark.parametrize("lines", [run_lines, trace_lines], ids=["run", "etcd-raft"])

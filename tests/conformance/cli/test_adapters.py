@@ -17,7 +17,7 @@ def adapters(*names: str, **environment: str) -> subprocess.CompletedProcess[str
 
 def test_one_that_cannot_be_installed_is_left_out_with_the_reason(tmp_path: Path) -> None:
     done = adapters("raftos", PIP_NO_INDEX="1", XDG_CACHE_HOME=str(tmp_path))
-    assert done.stdout.splitlines() == ["raftos-0.2.6      left out: No matching distribution found for raftos==0.2.6"]
+    assert done.stdout.splitlines() == ["raftos-0.2.6      skipped: No matching distribution found for raftos==0.2.6"]
     assert (done.returncode, done.stderr) == (2, "")
     assert not any((tmp_path / "kubeproof" / "raftos").iterdir())
 
@@ -28,16 +28,16 @@ def test_without_names_the_others_are_not_held_up(tmp_path: Path) -> None:
     done = adapters(PIP_NO_INDEX="1", PATH="", XDG_CACHE_HOME=str(tmp_path))
     lines = dict(line.split(maxsplit=1) for line in done.stdout.splitlines())
     assert done.returncode == 0
-    assert lines["tikv-raft"] == "left out: Rust is not installed (https://rustup.rs)"
-    assert lines["etcd-raft"] == lines["hashicorp-raft"] == "left out: Go 1.26 is not installed (https://go.dev)"
+    assert lines["tikv-raft"] == "skipped: Rust is not installed (https://rustup.rs)"
+    assert lines["etcd-raft"] == lines["hashicorp-raft"] == "skipped: Go 1.26 is not installed (https://go.dev)"
     assert lines["raftos-0.2.6"] == lines["pysyncobj-0.3.8"] == "was installed already"
-    assert lines["pysyncobj-0.3.17"].startswith("left out: No matching distribution")
+    assert lines["pysyncobj-0.3.17"].startswith("skipped: No matching distribution")
 
 
 def test_a_folder_that_cannot_be_written(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     done = adapters("pysyncobj-0.3.17", XDG_CACHE_HOME=str(tmp_path / "file"))
-    assert "left out: cannot write to" in done.stdout
+    assert "skipped: cannot write to" in done.stdout
     assert done.returncode == 2
 
 

@@ -24,7 +24,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
     first, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
-    assert first.startswith("HOLDS     election-failover  (479 distinct, ")
+    assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
     assert dropped.startswith("dropped steps: ")
     assert events.startswith("events: ")

@@ -130,5 +130,6 @@ def test_a_store_that_forgets_is_found() -> None:
 
     steps = settings(max_examples=20, stateful_step_count=15, deadline=None, derandomize=True, phases=[Phase.generate])
     run_state_machine_as_test(testing.store_machine(lambda: start(False)), settings=steps)
-    with pytest.raises(AssertionError, match=r"expected .*Response.*, seen"):
-        run_state_machine_as_test(testing.store_machine(lambda: start(True)), settings=steps)
+    # Hypothesis' draws change with the source, even if derandomized, and 20 examples may miss the bug. The search stops at it.
+    with pytest.raises(AssertionError, match=r"expected .*Response.*, got"):
+        run_state_machine_as_test(testing.store_machine(lambda: start(True)), settings=settings(steps, max_examples=2_000))

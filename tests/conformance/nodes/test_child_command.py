@@ -45,7 +45,7 @@ def test_a_counterexample_is_found_and_replayed(tmp_path: Path, scenario: Path) 
     assert kubeproof(tmp_path, "replay", run, "--node", node)[0] == 0
     code, refused = kubeproof(tmp_path, "replay", run)
     assert code == 3
-    assert "or --node with a program, got " in str(refused["message"])
+    assert "or --node with a command, got " in str(refused["message"])
 
 
 def test_a_program_that_was_changed_is_asked_again(tmp_path: Path, scenario: Path) -> None:

@@ -165,7 +165,7 @@ def test_lines_without_an_end_are_not_read_for_ever() -> None:
             'return raft.observe() | {"log": [{"index": i, "term": 1} for i in (4, 6)]}',
             "log[1].index: expected 5, got 6",
         ),
-        (OBSERVE, 'return raft.observe() | {"events": [{"name": "Campaign"}]}', "(other names are told by hello), got Campaign"),
+        (OBSERVE, 'return raft.observe() | {"events": [{"name": "Campaign"}]}', "(hello declares other names), got Campaign"),
         (OBSERVE, 'return raft.observe() | {"events": [{"name": "campaign"}] * 33}', "events: expected `array` of length <= 32"),
         (OBSERVE, 'return raft.observe() | {"observed": 1}', "response to `observe`: object contains unknown field `observed`"),
     ],

@@ -84,7 +84,7 @@ def test_what_comes_to_something_else_is_told(tcp: bool) -> None:
         (step._replace(state=member._replace(broken=("votes_once",))), r"broken: was \(votes_once\), now \(\)"),
         (step._replace(state=Panicked(1, "no more")), "panic: was no more, now None"),
     ):
-        with pytest.raises(InvalidInput, match=f"takes another way from scratch: {place}: {difference}"):
+        with pytest.raises(InvalidInput, match=f"diverges in a replay from scratch: {place}: {difference}"):
             node.retake([way, with_step(way, 8, other)], over_tcp=tcp)
     later = next(number for number, (action, _) in enumerate(way) if number > 8 and action.taken[0].step.sends)
     sends = way[later][0].taken[0]
@@ -97,7 +97,7 @@ def test_what_comes_to_something_else_is_told(tcp: bool) -> None:
 def test_a_message_must_have_been_sent(tcp: bool) -> None:
     _, node, way = way_of(ACKNOWLEDGED)
     first = next(place for place, (action, _) in enumerate(way) if action.name == "heartbeat")
-    nothing = "(member 1 has not sent this message|nothing is under way from member 1)"
+    nothing = "(member 1 has not sent this message|no message is in flight from member 1)"
     with pytest.raises(InvalidInput, match=rf"member 2: panic: was None, now NotDelivered: {nothing}"):
         node.retake([[*way[:first], *way[first + 1 :]]], over_tcp=tcp)
 
@@ -133,7 +133,7 @@ def test_over_tcp_it_must_be_the_next() -> None:
 def test_another_version_takes_another_way(tcp: bool) -> None:
     _, _, way = way_of("pysyncobj-commit-index-falls")
     PySyncObj(OLD, 2).retake([way], over_tcp=tcp)
-    with pytest.raises(InvalidInput, match=f"pysyncobj {NEW}: takes another way from scratch"):
+    with pytest.raises(InvalidInput, match=f"pysyncobj {NEW}: diverges in a replay from scratch"):
         PySyncObj(NEW, 2).retake([way], over_tcp=tcp)
 
 
@@ -176,7 +176,7 @@ def test_restarts_and_breaks_are_taken_again(tcp: bool) -> None:
 def test_a_process_that_cannot_begin_says_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     node = PySyncObj(NEW, 2)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    with pytest.raises(InvalidInput, match=r"cannot take a way again from scratch: .* is not installed"):
+    with pytest.raises(InvalidInput, match=r"cannot replay a path from scratch: .* is not installed"):
         node.retake([[]])
 
 

@@ -114,7 +114,7 @@ def test_a_group_is_explored_without_what_is_not_there(tmp_path: Path, monkeypat
     )
     done = CliRunner().invoke(cli, ["explore", "--group", "full", "--threads", "1"])
     assert done.exit_code == 0
-    assert "left out: raftos-two-leaders: raftos 0.2.6 is not installed" in done.stderr
+    assert "skipped: raftos-two-leaders: raftos 0.2.6 is not installed" in done.stderr
     assert done.stdout.startswith("HOLDS     register ")
 
 

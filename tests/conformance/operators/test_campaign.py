@@ -146,7 +146,7 @@ def test_a_finalizer_is_what_an_update_removes() -> None:
     old = {"kind": "Shop", "metadata": {"name": "a", "finalizers": ["shop/stock"], "deletionTimestamp": "2026-01-01T00:00:00Z"}}
     write = Write(1, OPERATOR, "patch", Key("shops", "default", "a"), old, None)
     [event] = groups.timeline(Record(OperatorTest(), Ending("completed", 1), writes=(write,)))
-    assert event.text == "the operator removes the finalizer shop/stock from Shop a, which is then gone"
+    assert event.text == "the operator removes the finalizer shop/stock from Shop a, which is then deleted"
 
 
 def test_the_replay_command_runs_that_test(scripted: Any) -> None:

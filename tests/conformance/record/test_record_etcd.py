@@ -154,7 +154,7 @@ def test_a_run_without_operations_cannot_be_judged(tmp_path: Path) -> None:
     path.write_text('{"kubeproof":"run","version":1,"system":"etcd"}\n{"action":"start","actor":"m1"}\n')
     result = check_file(str(path), None, Limits())
     assert result.verdict is Verdict.INVALID
-    assert "expected a recording of at least one operation" in result.message
+    assert "expected a history of at least one operation" in result.message
 
 
 @needs_etcd

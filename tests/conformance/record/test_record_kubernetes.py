@@ -81,7 +81,7 @@ def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tm
     [
         ({"restart": True}, "story:2: cannot be recorded: the server is restarted here"),
         ({"close": "none"}, "story:2: close: expected an open watch, got 'none'"),
-        ({"method": "GET", "path": "/{{7:a}}"}, "story:2: cannot be recorded: {{7:a}}: the answer to request 7 has no a"),
+        ({"method": "GET", "path": "/{{7:a}}"}, "story:2: cannot be recorded: {{7:a}}: the response to request 7 has no a"),
         ({}, "story:2: expected method or close"),
     ],
 )
@@ -151,4 +151,4 @@ def test_a_server_that_does_not_answer(tmp_path: Path) -> None:
         command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", kubeconfig(tmp_path, a={"server": url})]
         done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
     assert (done.returncode, done.stdout) == (3, "")
-    assert done.stderr == f"Error: {url}: no answer to GET /version: Connection refused\n"
+    assert done.stderr == f"Error: {url}: no response to GET /version: Connection refused\n"

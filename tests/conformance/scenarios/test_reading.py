@@ -120,7 +120,7 @@ def test_ordinary_files_are_read_as_people_save_them(tmp_path: Path, text: str |
     [
         ("raft-election", "did you mean raft-elections or "),
         ("two_phase_commit", "did you mean two-phase-commit?"),
-        ("xyzzy", "`kubeproof explore --list` shows"),
+        ("xyzzy", "`kubeproof explore --list` prints"),
         ("/nonexistent.yaml", "expected a scenario's file: No such file or directory"),
     ],
 )

@@ -72,7 +72,7 @@ def test_a_bug_is_found_and_its_control_is_silent() -> None:
     assert details.pop("states") == bugs.load_bugs()[TWICE].pinned()
     assert len(details.pop("story")) == details.pop("steps")
     assert details.pop("replay").startswith("kubeproof replay ")
-    assert details.pop("violation").startswith("No two members lead the same term.")
+    assert details.pop("violation").startswith("No two members are leader in the same term.")
     assert details == {
         "bug": TWICE,
         "reference": "section 5.2",
@@ -151,7 +151,7 @@ def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.Monke
 
     monkeypatch.setattr("kubeproof.conformance.scenarios.explore.refine", control_only)
     result = bugs.judge(TWICE, Limits())
-    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "on: not judged by raft: too late")
+    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "on: not checked by raft: too late")
 
 
 def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:

@@ -37,7 +37,7 @@ def test_what_the_check_raises_ends_the_work() -> None:
     [
         (lambda: os.kill(os.getpid(), signal.SIGKILL), "killed by SIGKILL, which the kernel sends when memory runs out"),
         (lambda: os.kill(os.getpid(), signal.SIGTERM), "killed by SIGTERM"),
-        (lambda: os._exit(7), "ended with exit code 7"),
+        (lambda: os._exit(7), "exited with code 7"),
     ],
 )
 def test_a_killed_worker_loses_one_task_and_is_reported(ends: Callable[[], None], cause: str) -> None:

@@ -11,7 +11,7 @@ from kubeproof.impl.election import Answer, ElectorState, LeaderElectionRecord, 
 
 _PHASES = {
     Phase.IDLE: "not started",
-    Phase.ACQUIRE: "asks for the lease",
+    Phase.ACQUIRE: "requests the lease",
     Phase.ACQUIRE_WAIT: "waits for the lease",
     Phase.RENEW: "renews",
     Phase.RENEW_RETRY: "is to renew again",
@@ -41,7 +41,7 @@ class Describe:
             late = ", then by a former leader" if value.disordered else ""
             return f"written with token {value.fence.highest_token}{late}"
         if isinstance(value, Call):
-            return _request(value.request) + ("" if value.awaited else ", given up")
+            return _request(value.request) + ("" if value.awaited else ", abandoned")
         if isinstance(value, Answer):
             return f"{value.outcome.value} to {value.identity}"
         if isinstance(value, Write):
@@ -52,19 +52,19 @@ class Describe:
         elector = state.elector
         parts = [_PHASES[elector.phase] + _timers(elector)]
         if elector.gated:
-            parts.insert(0, "works behind a closed gate")
+            parts.insert(0, "is active behind a closed gate")
         elif elector.guarded:
-            parts.insert(0, "leads")
+            parts.insert(0, "is leader")
         elif elector.working:
-            parts.insert(0, f"still works (for {state.drained})")
+            parts.insert(0, f"is still active (for {state.drained})")
         if state.paused:
             parts.insert(0, "paused")
         if elector.request is not None:
-            parts.append(f"{elector.request.verb.value} {'under way' if state.answer is None else 'answered'}")
+            parts.append(f"{elector.request.verb.value} {'in flight' if state.answer is None else 'processed'}")
         if elector.observed_record.lease_duration:
             lease = self._lease(elector.resource_version, elector.observed_record)
             parts.append(f"remembers {lease}, age {elector.observed_age}")
-        parts += [f"given up: {each}" for each in sorted(map(_request, state.late))]
+        parts += [f"abandoned: {each}" for each in sorted(map(_request, state.late))]
         return ", ".join(parts)
 
     def _lease(self, version: int, record: LeaderElectionRecord) -> str:

@@ -160,7 +160,7 @@ def model(
         (resource and not writes, "writes: expected a number, as a resource needs them bounded"),
         (
             validated_timing and latency and not request_timeout,
-            "request_timeout: expected a number, as without one nothing bounds when a candidate learns that it leads",
+            "request_timeout: expected a number, as without one nothing bounds when a candidate learns that it is leader",
         ),
         (
             symmetry and (last_lease_duration + last_renew_deadline + wall_clock_offset > 0),

@@ -123,20 +123,20 @@ WRITES_IN_ORDER = Property(
 
 ALWAYS = (RELEASE_IS_TRIED, TRANSITIONS, WRITES_IN_ORDER)
 
-A_LEADER = Property("a_leader", "A candidate leads.", guarded)
-A_FAILOVER = Property("a_failover", "A candidate leads that has taken the lease from another.", failed_over, 2)
+A_LEADER = Property("a_leader", "A candidate is leader.", guarded)
+A_FAILOVER = Property("a_failover", "A candidate is leader after taking the lease from another.", failed_over, 2)
 A_RELEASE = Property("a_release", "The lease is released.", emptied)
 AN_AMBIGUOUS_RENEWAL = Property(
-    "an_ambiguous_renewal", "A leader reads the lease after a renewal that was applied but not answered.", applied_unanswered, 2
+    "an_ambiguous_renewal", "A leader reads the lease after a renewal that was applied without a response.", applied_unanswered, 2
 )
 
 BUDGETS = (CRASHES, CANCELS, FAILURES, PAUSES)
-LEADER_AGAIN = Recoverable("leader_again", "A candidate can lead again.", goal=somebody_leads, without=BUDGETS)
+LEADER_AGAIN = Recoverable("leader_again", "A candidate can become leader again.", goal=somebody_leads, without=BUDGETS)
 CAN_RENEW = Recoverable(
     "can_renew", "A leader that still holds the lease can renew it.", goal=has_renewed, when=is_to_renew, without=BUDGETS
 )
 LED_IN_THE_END = Eventually(
     "led_in_the_end",
-    "As long as a candidate runs, one eventually leads.",
+    "As long as a candidate runs, one eventually becomes leader.",
     goal=lambda *states: somebody_leads(*states) or not any(map(runs, states)),
 )

@@ -36,9 +36,9 @@ def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
         highest = reached[bisect_right(calls, time)]
         unmade = revision - recording.begin.revision - bisect_right(made, revision)
         if revision > highest:
-            yield Broken(item, f"revision {revision} is shown at a time when the store can have reached only {highest}")
+            yield Broken(item, f"revision {revision} is returned at a time when the store can have reached only {highest}")
         elif unmade > bisect_right(other_calls, time) and not recording.begin.is_shared and not last < revision <= logged:
-            yield Broken(item, f"revision {revision} is shown before clients have sent enough writes to reach it")
+            yield Broken(item, f"revision {revision} is returned before clients have sent enough writes to reach it")
     yield from _unrequested(recording, {*made}, last if recording.log else NEVER)
 
 
@@ -104,7 +104,7 @@ def _unrequested(recording: Recording, made: set[int], last: int) -> Iterator[Br
             candidates = (each for found in (revokes[revision], unanswered) for each in found if each.call <= time)
             is_requested = key in leased or any(may_delete(each.request, key) for each in candidates)
         if not is_requested:
-            yield Broken(response, f"the change of {key} at revision {revision} is shown before any client has requested it")
+            yield Broken(response, f"the change of {key} at revision {revision} is delivered before any client has requested it")
 
 
 def _puts(operations: Sequence[Operation]) -> Iterator[tuple[int, Put]]:

@@ -236,7 +236,7 @@ def _result(request: object, response: object) -> Result:
             return _read(response)
         case recorded.TxnRequest(), recorded.TxnResponse():
             return Result(txn=_txn_answer(request, response))
-    raise CannotBeJudged("resp: expected the answer to each operation of the transaction")
+    raise CannotBeJudged("resp: expected the response to each operation of the transaction")
 
 
 def _txn_answer(request: recorded.TxnRequest, answer: recorded.TxnResponse) -> TxnAnswer:

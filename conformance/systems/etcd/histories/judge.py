@@ -95,7 +95,7 @@ def _require_beginning(recording: Recording) -> None:
         first = min((each for each in answered if each.answer.revision == lowest), key=rank)
         if first.answer.revision - (rank(first) != READS) > recording.begin.revision + unknown:
             path, line = recording.place(first)
-            raise InvalidInput(path, line, f"expected a recording of a new store, its first revision is {first.answer.revision}")
+            raise InvalidInput(path, line, f"expected a history of a new store, its first revision is {first.answer.revision}")
 
 
 def _conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> Violation:

@@ -81,7 +81,9 @@ class Terms:
                 return self._wrong_ttl(renewal.id, renewal.ttl)
             case recorded.LeaseTimeToLive(resp=recorded.LeaseTimeToLiveResponse() as state) if state.ttl > 0 or state.granted_ttl:
                 if _are_wrong(state.keys, lambda key: (state.id, key) in self._keys):
-                    return f"lease {state.id} is shown with other keys than clients have attached to it: {', '.join(state.keys)}"
+                    return (
+                        f"lease {state.id} is returned with other keys than clients have attached to it: {', '.join(state.keys)}"
+                    )
                 return self._wrong_ttl(state.id, state.granted_ttl)
             case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed):
                 if _are_wrong([each.id for each in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls):
@@ -90,7 +92,7 @@ class Terms:
 
     def _wrong_ttl(self, lease: int, ttl: int) -> str:
         is_granted = not self._ttls.get(lease, self._ttls.get(0, set())).isdisjoint((ttl, None))
-        return "" if is_granted else f"lease {lease} is shown with a TTL of {ttl} s, which it was never granted"
+        return "" if is_granted else f"lease {lease} is returned with a TTL of {ttl} s, which it was never granted"
 
 
 def _are_wrong(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool:

@@ -42,7 +42,7 @@ def _judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, li
     unknown = [each for each in operations if each.end == NEVER and not (each.request.range or each.request.compact)]
     compactions = [each for each in operations if each.request.compact]
     if wrong := wrong_compaction(compactions, answered, limits):
-        raise Conflict("no order of the compactions allows this answer", wrong.stuck, core=wrong.core, prefix=wrong.prefix)
+        raise Conflict("no order of the compactions allows this response", wrong.stuck, core=wrong.core, prefix=wrong.prefix)
     shown = _shown_by_compactions(compactions, max((each.answer.revision for each in answered), default=1))
     answered += [operation for operation, _ in shown]
     try:

@@ -124,7 +124,7 @@ def confirm(taken: Iterable[Taken], store: Store) -> None:
         except Wrong as wrong:
             raise Conflict(str(wrong), operation, revision=wrong.revision) from None
         if answer is not None and answer.revision != store.revision:
-            raise Conflict(f"it shows revision {answer.revision}, but the store is at {store.revision}", operation)
+            raise Conflict(f"it returns revision {answer.revision}, but the store is at {store.revision}", operation)
     check_time([each.operation for each in taken])
 
 
@@ -188,7 +188,7 @@ class _Search:
         if self._store.revision + bool(changes) != revision:
             raise Conflict(f"it has made revision {revision}, which another request has made", operation)
         if self._choices and changes and not _has(changes, self._evidence.get(revision, {})):
-            raise Conflict("watches show other changes", operation, revision=revision)  # an earlier guess was wrong
+            raise Conflict("watches deliver other changes", operation, revision=revision)  # an earlier guess was wrong
         self._commit(operation, changes)
 
     def go_back(self, first: Conflict) -> None:
@@ -197,7 +197,7 @@ class _Search:
         if not self._choices and not self._has_forgotten:
             raise first
         if not self._choices or self._returns > MOST_RETURNS:
-            raise Undecided(f"too many requests without an answer may have made some revisions; {first}")
+            raise Undecided(f"too many requests without a response may have made some revisions; {first}")
         self.at, taken, self._store, others = self._choices.pop()
         self._used.difference_update(id(each.operation) for each in self.taken[taken:])
         del self.taken[taken:]
@@ -298,7 +298,7 @@ def check_time(ordered: Iterable[Operation]) -> None:
     for operation in ordered:
         if latest is not None and operation.end < latest.call:
             shown = operation.answer.revision
-            reason = f"it shows revision {latest.answer.revision}, although an operation that had returned before showed {shown}"
+            reason = f"it returns revision {latest.answer.revision}, although an earlier operation had returned {shown}"
             raise Conflict(reason, latest, operation)
         if latest is None or operation.call > latest.call:
             latest = operation

@@ -85,7 +85,7 @@ def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
             highest = max(highest, next_returned.answer.revision)
             next_returned = next(returned, None)
         if operation.answer.revision < highest:
-            reason = f"it shows revision {operation.answer.revision}, although {highest} had been shown before its call"
+            reason = f"it returns revision {operation.answer.revision}, although {highest} had been returned before its call"
             yield Broken(operation, reason)
 
 
@@ -118,7 +118,10 @@ def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
         shown = max((each.revision for each in watch.responses or ()), default=watch.first - 1)
         for revision, changes in known.timeline.between(shown + 1, recording.settled):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
-                yield Broken(watch, f"the watch is silent since revision {shown}: {missed[0]} was changed at revision {revision}")
+                yield Broken(
+                    watch,
+                    f"the watch has delivered nothing since revision {shown}: {missed[0]} was changed at revision {revision}",
+                )
                 break
 
 
@@ -133,7 +136,7 @@ def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
             lease = expired.pop(response.revision, None)
             renewed = [until for begun, until in recording.renewals.get(lease or 0, ()) if begun < response.time]
             if renewed and response.time < max(renewed) and not _may_be_deleted(response, recording):
-                yield Broken(response, f"lease {lease} has ended {max(renewed) - response.time} ms before its time")
+                yield Broken(response, f"lease {lease} has expired {max(renewed) - response.time} ms too early")
 
 
 def _may_be_deleted(response: Response, recording: Recording) -> bool:

@@ -110,7 +110,7 @@ class _Reader:
         self._exchanges.append((exchange, asked))
         self._ends.append(end)
         if left_ms := self._leases.take(exchange, asked, request["time"], self._now):
-            self._blame("lease_kept", end, f"the lease is said to be gone {left_ms} ms before the end of its time")
+            self._blame("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
         operation = Operation(asked, call, given or Answer(), NEVER if is_unknown else end, client)
         is_stale = _may_be_stale(asked)
         if given is None:
@@ -162,7 +162,7 @@ class _Reader:
             watchers.forget_versions()
             for each in (*self._operations, *self._stale):
                 forget_versions((each.answer.range, *((each.answer.txn and each.answer.txn.results) or ())))
-            remark = "the store has no versions of keys, so none are judged"
+            remark = "the store has no versions of keys, so none are checked"
         if not is_shared:  # else others grant leases and compact, too
             self._compare_terms()
             if self._rejected or watchers.compactions:

@@ -118,7 +118,7 @@ class Store:
         if seen is not None:
             results = seen.results or ()
             if len(results) != len(steps):
-                raise Wrong(f"the transaction has {len(steps)} operations, the answer {len(results)}")
+                raise Wrong(f"the transaction has {len(steps)} operations, the response {len(results)}")
         for step, result in zip(steps, results, strict=True):
             if step.put is not None and step.type == PUT:
                 self._put(step.put, result, changes)
@@ -195,7 +195,7 @@ def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
 
 def _compare(expected: Sequence[Pair], seen: Sequence[Pair], *, keys_only: bool = False) -> None:
     if len(expected) != len(seen) or any(pair.key != shown.key for pair, shown in zip(expected, seen, strict=True)):
-        raise Wrong(f"{_listed(seen) or 'no key'} is shown, but {_listed(expected) or 'none'} existed")
+        raise Wrong(f"{_listed(seen) or 'no key'} is returned, but {_listed(expected) or 'none'} existed")
     for pair, shown in zip(expected, seen, strict=True):
         if problem := difference(pair, shown, keys_only=keys_only):
             raise Wrong(problem, pair.mod_revision)
@@ -207,7 +207,11 @@ def difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False
         if pair is shown:
             return ""
         return (
-            f"{shown.key} is shown, but it does not exist" if shown else f"{pair.key} is not shown, but it exists" if pair else ""
+            f"{shown.key} is returned, but it does not exist"
+            if shown
+            else f"{pair.key} is not returned, but it exists"
+            if pair
+            else ""
         )
     value = NO_VALUE if keys_only else pair.value
     has_origin = shown.created and pair.created
@@ -220,12 +224,12 @@ def difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False
         return ""
     last = f"the last change of {pair.key} was at revision {pair.mod_revision}"
     if shown.mod_revision != pair.mod_revision:
-        return f"{pair.key} is shown as changed at revision {shown.mod_revision}, but {last}"
+        return f"{pair.key} is returned as changed at revision {shown.mod_revision}, but {last}"
     if shown.version not in (pair.version, NO_VERSION):
-        return f"{pair.key} is shown in version {shown.version}, but {last}, which made version {pair.version}"
+        return f"{pair.key} is returned in version {shown.version}, but {last}, which made version {pair.version}"
     if not shown.value.is_same(value):
-        return f"{pair.key} is shown with the value {shown.value}, but {last}, which wrote {pair.value}"
-    return f"{pair.key} is shown as created at {shown.created} with lease {shown.lease}, not {pair.created} and {pair.lease}"
+        return f"{pair.key} is returned with the value {shown.value}, but {last}, which wrote {pair.value}"
+    return f"{pair.key} has creation revision {shown.created} and lease {shown.lease}, not {pair.created} and {pair.lease}"
 
 
 def _listed(pairs: Iterable[Pair]) -> str:

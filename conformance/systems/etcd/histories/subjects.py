@@ -51,7 +51,7 @@ SUBJECTS = {
     "serializable_revision": ("past_reads", "reads at past revisions"),
     "serializable_stale": ("stale_reads", "reads that may be stale"),
     "revision_monotone": ("succession", "successful operation that follows another"),
-    "no_revision_reuse": ("repeated", "revision that two watches or reads show"),
+    "no_revision_reuse": ("repeated", "revision that two watches or reads return"),
     "header_revision": ("headers", "headers of responses with events or keys"),
     CAUSAL: ("sightings", "responses of watches, nor reads that may be stale"),
     "lease_terms": ("lease_terms", "responses with the TTL of a lease"),

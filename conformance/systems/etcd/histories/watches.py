@@ -108,7 +108,7 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
         for revision, changes in known.timeline.between(watch.request.revision, event.revision - 1):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(
-                    response, f"begins with revision {event.revision}, without that of {missed[0]} at revision {revision}"
+                    response, f"starts with revision {event.revision}, without that of {missed[0]} at revision {revision}"
                 )
                 return
 
@@ -156,7 +156,7 @@ def _wrong_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
     """Why the version, the creation or the lease in an event is wrong; empty if they may be right."""
     if pair is None:
         is_bare = event.pair == Pair(event.key, mod_revision=event.revision)
-        return "" if is_bare else f"{event.key} is deleted, but shown with a version, a creation or a lease"
+        return "" if is_bare else f"{event.key} is deleted, but delivered with a version, a creation or a lease"
     if known.timeline.is_certain(event.revision):
         return _difference(pair, event.pair, known)
     if event.previous is None and not event.is_create:
@@ -192,7 +192,7 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
             else:
                 pair = Pair(event.key, shown.value, shown.mod_revision, shown.version)
             if before is None or pair.key != event.key or _difference(before, pair, known):
-                yield Broken(response, f"shows a wrong previous value of {event.key} at revision {event.revision}")
+                yield Broken(response, f"delivers a wrong previous value of {event.key} at revision {event.revision}")
 
 
 WATCH_PROMISES: tuple[Promise, ...] = (

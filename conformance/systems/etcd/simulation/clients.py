@@ -108,7 +108,7 @@ class Holder:
             if isinstance(answer, LeaseTimeToLiveResponse):
                 self._members.checked.add("lease_runs_down")
                 if left_s > self._left_s + BACK_S:
-                    reason = f"lease {self._id} had {self._left_s} s to live, then {left_s} s, although nobody had renewed it"
+                    reason = f"lease {self._id} had {self._left_s} s to live, then {left_s} s, although no client had renewed it"
                     self._members.broken.append(("lease_runs_down", reason))
             self._left_s = left_s
         self._wait()

@@ -16,7 +16,7 @@ def ended(processes: Sequence[EtcdProcess]) -> Iterator[Problem]:
     """The members that have ended by themselves."""
     for each in processes:
         if each.panics:
-            yield "members_run", f"{each.name} has ended by itself: {each.panics[0]}"
+            yield "members_run", f"{each.name} has crashed: {each.panics[0]}"
 
 
 def problems(processes: Sequence[EtcdProcess], watchers: Sequence[Watcher]) -> Iterator[Problem]:
@@ -30,11 +30,11 @@ def problems(processes: Sequence[EtcdProcess], watchers: Sequence[Watcher]) -> I
         if (listed := member.server.cluster.conf_state()) != (counted := member.node.raft.tracker.conf_state()):
             yield "members_agree", f"{name} lists the voters {listed.voters}, but Raft counts {counted.voters}"
         if kept := [pair.key.decode() for pair in _content(member)[1] if pair.lease]:
-            yield "leases_end", f"{name} still has the key {kept[0]}, whose lease has ended"
+            yield "leases_end", f"{name} still has the key {kept[0]}, whose lease has expired"
     revision = members[first].server.kv.store.revision
     for number, watcher in enumerate(watchers):
         if watcher.is_unanswered(revision):
-            yield "progress_reported", f"watcher-{number} has requested progress, and got no answer"
+            yield "progress_reported", f"watcher-{number} has requested progress, and got no response"
 
 
 def _content(member: Member) -> tuple[int, list[KeyValue]]:

@@ -158,7 +158,7 @@ PROPERTIES = (
     Property(
         "watch_reliable",
         "A watch delivers every change of its resource, with its type and content, also across reconnects.",
-        "changes that another log has while a recorded watch goes on",
+        "changes that another log has while a recorded watch is open",
         ("api", "watch_event", "in_order"),
         needs_order=False,
     ),

@@ -174,6 +174,6 @@ class Sources:
 
 def _left_out(lines: Lines) -> str:
     if lines.cut == [lines.number - 1]:
-        return "the last line is cut off and was left out"
+        return "the last line is truncated and was skipped"
     where = f"line {lines.cut[0]} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {lines.cut[0]} on are"
-    return f"{where} incomplete and left out"
+    return f"{where} incomplete and skipped"

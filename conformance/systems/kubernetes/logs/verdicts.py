@@ -31,7 +31,7 @@ NEEDS = {
 }
 NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
 NO_TIMES = "the lines have no times: save them with kubectl logs --timestamps, or journalctl -o short-iso"
-ONLY_EVENTS = "Events name new leaders, but not the ends of former ones: add the audit log, or the logs of the components"
+ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 
 
 def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
@@ -116,7 +116,7 @@ def _with_components(
     obstacles = {id_: why for id_, why in (judge.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
     held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
     lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in held | violated}
-    undated = f"lines without a time are left out ({components.undated:,})" * bool(components.undated)
+    undated = f"lines without a time are skipped ({components.undated:,})" * bool(components.undated)
     remark = "; ".join(
         filter(None, (found.remark, *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles], undated))
     )

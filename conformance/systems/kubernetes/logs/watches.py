@@ -214,7 +214,7 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
                 lines[at], begun = b"".join(begun), []
         yield b"\n".join(lines)
     if begun:
-        raise Incomplete("the last object is cut off and was left out")
+        raise Incomplete("the last object is truncated and was skipped")
 
 
 def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Sighting]:

@@ -59,12 +59,13 @@ def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[st
         "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
         "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and problem.scores == "even",
         "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
-        "Controllers see fresh statuses, and finish each reconcile, except in a failover.": True,
+        "Controllers observe current statuses, and finish each reconcile, except in a failover.": True,
         "A pod of the dump that is not ready stays so; its replacement becomes ready.": inventory.is_dump,
-        "Pods of Jobs complete before an event begins.": "Job" in kinds,
+        "Pods of Jobs complete before an event starts.": "Job" in kinds,
         "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": names
         & {"drain", "upgrade"},
-        "A failed node never returns, and nobody deletes its Node or its pods by force.": names & {"node_loss", "zone_loss"},
+        "A failed node never returns, and no administrator force-deletes its Node or its pods.": names
+        & {"node_loss", "zone_loss"},
         "The event failover alone means a failover during a rollout.": any({*each.events} == {"failover"} for each in stages),
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
@@ -87,7 +88,7 @@ def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
         notes.append(
             Note(
                 None,
-                f"{counted(load, 'pod')} of other controllers: only load, which nobody replaces, and whose budgets stop no drain",
+                f"{counted(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain",
             )
         )
     scaled = {(each.ref.namespace, each.ref.name) for each in inventory.workloads if each.limits}

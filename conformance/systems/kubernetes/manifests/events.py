@@ -8,14 +8,14 @@ from typing import NamedTuple
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 EVENTS = {
-    "install": "The workloads are created in an empty cluster; the pods of a dump go on from where they are.",
+    "install": "The workloads are created in an empty cluster; the pods of a dump start in their recorded state.",
     "rollout": "Every workload gets a new template, as by `kubectl rollout restart`; with --from, the new version is applied.",
     "bad_rollout": "Every workload gets a new template whose pods never become ready.",
     "undo": "Every workload gets back the template that it had before the last rollout.",
     "drain": "Any one node is cordoned, and its pods are evicted, except those of DaemonSets. It stays cordoned.",
-    "upgrade": "Nodes are drained and uncordoned one by one, in any order. Nobody waits for replacements to become ready.",
-    "node_loss": "Any one node fails for good.",
-    "zone_loss": "All nodes of any one zone fail for good.",
+    "upgrade": "Nodes are drained and uncordoned one by one, in any order. No drain waits for replacements to become ready.",
+    "node_loss": "Any one node fails permanently.",
+    "zone_loss": "All nodes of any one zone fail permanently.",
     "scale": "Every autoscaler scales its workload to maxReplicas, and at any later time to any lower number that it allows.",
     "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor's view is stale.",
 }

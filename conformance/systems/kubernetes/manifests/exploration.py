@@ -194,12 +194,14 @@ class _Plan:
             if examination.is_entangled:
                 unknown = unknown.union(*[each.checked for each in apart.values()])
             if examination.unfinished:
-                cause = examination.limit or "a longer --time-limit lets it go on"
+                cause = examination.limit or "a longer --time-limit lets it continue"
                 reasons.setdefault(
                     f"the search of {{}} did not finish, and random walks found nothing more ({cause})", []
                 ).append(task)
             elif examination.crowded:
-                text = "other workloads may leave too little room for {}, and the search of all workloads together did not finish"
+                text = (
+                    "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"
+                )
                 reasons.setdefault(text, []).append(task)
         return [*found.values()], unknown, [text.replace("{}", self._named(tasks)) for text, tasks in reasons.items()]
 

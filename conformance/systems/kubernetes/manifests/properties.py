@@ -34,13 +34,13 @@ from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 
 PROPERTIES = {
-    "available": "Each Service that had a ready pod at first always has one, on a living node and not being deleted.",
+    "available": "Each Service that had a ready pod at first always has one, on a live node and not being deleted.",
     "budget_kept": "Each PodDisruptionBudget that was met at first always has the healthy pods that it requires.",
-    "rollout_ends": "At rest, all replicas are new and available, except with OnDelete, below a partition, or while paused.",
-    "drain_ends": "At rest, no drain waits.",
-    "pods_placed": "At rest, no pod waits for a node or a volume, is rejected at its creation, or stays on a dead node.",
-    "spread_kept": "At rest, each constraint with DoNotSchedule is within its maxSkew, over living nodes that are not cordoned.",
-    "comes_to_rest": "From every state, one at rest can be reached.",
+    "rollout_ends": "Once converged, all replicas are new and available, unless OnDelete, a partition or a pause holds them.",
+    "drain_ends": "Once converged, no drain is blocked.",
+    "pods_placed": "Once converged, no pod waits for a node or a volume, is rejected at creation, or stays on a dead node.",
+    "spread_kept": "Once converged, each DoNotSchedule constraint is within its maxSkew, over live, uncordoned nodes.",
+    "comes_to_rest": "From every state, the cluster can converge.",
 }
 SINGLE_REPLICA = "single_replica"
 """Stands for `available` where that was never promised. It becomes a note."""

@@ -95,5 +95,5 @@ class LazyDelivery(Program):
             except StopIteration as end:
                 self._seen[state, changes] = end.value.state
             else:
-                raise TypeError("expected a program that sends no request when it sees a change")
+                raise TypeError("expected a component that sends no request when it observes a change")
         return self._seen[state, changes]

@@ -60,7 +60,7 @@ def model(
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
     made = _with_faults(cluster, CLUSTERS[cluster](on), {name: count for name, count in faults.items() if count})
     if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in made.programs.values()):
-        problem = f"expected 0 for {cluster}: machines and clouds change at the end of a step, whatever is late"
+        problem = f"expected 0 for {cluster}: machines and clouds change at the end of a step, even if a write is delayed"
         raise InvalidInput("size.late", None, problem)
     watches = {name: program.paths for name, program in made.programs.items()}
     server = Api(
@@ -101,7 +101,7 @@ def _with_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Clus
     """The cluster with these faults of its programs."""
     for fault in faults:
         if not any(_switch(fault) in _fields(program) for program in cluster.programs.values()):
-            raise InvalidInput(f"size.{_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its programs")
+            raise InvalidInput(f"size.{_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its components")
     programs = {name: _faulty(program, faults) for name, program in cluster.programs.items()}
     return cluster._replace(programs=programs, budgets={**cluster.budgets, **faults})
 
@@ -151,7 +151,7 @@ def describe(value: Any) -> str:
         case Managing(workers=None):
             return "stopped"
         case Managing() | Scheduling():
-            return f"{sum(map(len, value.pending))} events to see"
+            return f"{sum(map(len, value.pending))} pending events"
         case Sent():
             return f"{value.method} {value.url}"
         case Seen():
@@ -174,5 +174,5 @@ def _change(key: str, data: str | None) -> str:
         return f"{name} deleted"
     value = json.loads(data)
     node = value.get("spec", {}).get("nodeName") if value.get("kind") == "Pod" else None
-    ends = " ends" if "deletionTimestamp" in value.get("metadata", {}) else ""
+    ends = " terminating" if "deletionTimestamp" in value.get("metadata", {}) else ""
     return name + (f" on {node}" if node else "") + ends

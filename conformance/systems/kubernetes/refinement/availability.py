@@ -29,7 +29,7 @@ class Pods(NamedTuple):
 def leaves_out(api: Api) -> list[str]:
     """Why a cluster cannot be checked; empty if it can."""
     if sum(key.startswith(DEPLOYMENTS) for key in api.first) != 1:
-        return ["clusters without exactly one Deployment at the beginning"]
+        return ["clusters without exactly one Deployment at the start"]
     return []
 
 

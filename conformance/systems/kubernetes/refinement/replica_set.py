@@ -26,7 +26,7 @@ Pods = tuple[str, ...]
 def leaves_out(api: Api) -> list[str]:
     """Why a cluster cannot be checked; empty if it can."""
     if sum(key.startswith(REPLICA_SETS) for key in api.first) != 1:
-        return ["clusters without exactly one ReplicaSet at the beginning"]
+        return ["clusters without exactly one ReplicaSet at the start"]
     return ["pods that a ReplicaSet may adopt"] if any(key.startswith(PODS) for key in api.first) else []
 
 

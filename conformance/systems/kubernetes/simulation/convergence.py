@@ -43,12 +43,12 @@ def _lost_machines(truth: Truth, cluster: Cluster) -> Iterator[str]:
     lost = {each.machine.name for each in cluster.kubelets if each.machine.is_lost}
     for pod in truth.all("Pod"):
         if pod["spec"].get("nodeName") in lost and has_condition(pod, "Ready"):
-            yield f"the pod {pod['metadata']['name']} is ready on {pod['spec']['nodeName']}, which has failed for good"
+            yield f"the pod {pod['metadata']['name']} is ready on {pod['spec']['nodeName']}, which has failed permanently"
     gone = {each.address for each in cluster.servers if each.machine.is_lost}
     for endpoints in truth.all("Endpoints") if gone else ():
         shown = {each["ip"] for subset in endpoints.get("subsets") or () for each in subset.get("addresses") or ()}
         if endpoints["metadata"]["name"] == "kubernetes" and gone & shown:
-            yield f"the Service kubernetes leads to {', '.join(sorted(gone & shown))}, which has failed for good"
+            yield f"the Service kubernetes points to {', '.join(sorted(gone & shown))}, which has failed permanently"
 
 
 def _nodes(truth: Truth, cluster: Cluster) -> Iterator[str]:
@@ -139,7 +139,7 @@ def _namespaces(truth: Truth) -> Iterator[str]:
     for each in truth.everything():
         namespace = each["metadata"].get("namespace")
         if namespace and namespace not in present:
-            yield f"the {each['kind']} {each['metadata']['name']} is in the namespace {namespace}, which is gone"
+            yield f"the {each['kind']} {each['metadata']['name']} is in the namespace {namespace}, which is deleted"
 
 
 def _quotas(truth: Truth, cluster: Cluster) -> Iterator[str]:
@@ -169,6 +169,6 @@ def _members(cluster: Cluster) -> Iterator[str]:
         version = server.api.caches.version
         shown = sorted(server.api.caches.stored(), key=attrgetter("key"))
         if version < newest.compact_revision:
-            yield f"{server.name} shows revision {version}, which is too old"
+            yield f"{server.name} serves revision {version}, which is stale"
         elif shown != newest.range(OBJECTS, end_of_prefix(f"{PREFIX}/"), version).kvs:
-            yield f"{server.name} does not show what etcd has at revision {version}"
+            yield f"{server.name} does not serve what etcd has at revision {version}"

@@ -64,7 +64,7 @@ class Evictions:
         if is_unknown and not was_unknown:
             self._checked.add("silent_nodes_only")
         if is_unknown and not was_unknown and now - self._renewed.get(name, (-inf, -inf))[0] < alive_ms:
-            raise Broken("silent_nodes_only", f"{name} was given up, though it renews its Lease")
+            raise Broken("silent_nodes_only", f"{name} was declared unreachable, though it renews its Lease")
 
     def _judge(self, old: Object, new: Object | None, name: str, now: int) -> None:
         """A pod is evicted only from a node with a taint, and has time to end there."""
@@ -85,7 +85,7 @@ class Evictions:
             return
         self._checked.add("pods_end_first")
         if not marks.get("deletionGracePeriodSeconds"):
-            raise Broken("pods_end_first", f"{pod} was deleted at once, though it runs on {name}")
+            raise Broken("pods_end_first", f"{pod} was deleted immediately, though it runs on {name}")
 
     def _is_outage(self, now: int) -> bool:
         """Whether all nodes have been silent for a while."""

@@ -127,7 +127,7 @@ class Safety:
         used = sum(_millicores(each) for each in self._active() if each["spec"].get("nodeName") == name)
         self.checked.add("room_on_nodes")
         if used > 1000 * int(node["status"]["allocatable"]["cpu"]):
-            raise Broken("room_on_nodes", f"{pod['metadata']['name']} was bound to {name}, which has no room for it")
+            raise Broken("room_on_nodes", f"{pod['metadata']['name']} was bound to {name}, which has no capacity for it")
         if pod["spec"].get("affinity"):
             self._is_alone(pod, name)
 

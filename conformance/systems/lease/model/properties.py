@@ -135,7 +135,7 @@ def always(lives: Lives) -> dict[str, Property]:
     """All properties by id."""
     properties = (
         Property(
-            "revoked_only_if_expired", "A lease revoked as expired has expired at the newest term's leader.", revoked_when_expired
+            "revoked_only_if_expired", "A lease revoked as expired has expired at the latest term's leader.", revoked_when_expired
         ),
         Property("granted_lives_for_ttl", "An expired lease had its time to live since its grant.", lives.since_granted),
         Property(
@@ -172,7 +172,7 @@ def nothing_is_expired(*states: Local) -> bool:
 
 
 BUDGETS = (TERMS, CRASHES, KEEPALIVES, REVOCATIONS, TICKS)
-CAN_ANSWER = Recoverable("can_answer", "Every pending request can be answered.", goal=nobody_waits, without=BUDGETS)
+CAN_ANSWER = Recoverable("can_answer", "Every pending request can get a response.", goal=nobody_waits, without=BUDGETS)
 CAN_REVOKE = Recoverable("can_revoke", "Every expired lease can be revoked.", goal=nothing_is_expired, without=BUDGETS)
 
 AN_EXPIRY = Property("an_expiry", "A lease expires and is revoked.", expired)
@@ -182,4 +182,4 @@ TWO_PRIMARIES = Property("two_primaries", "A deposed leader and the new one are 
 A_CHECKPOINT = Property("a_checkpoint", "A lease has a checkpoint.", checkpointed)
 A_CLEARED_CHECKPOINT = Property("a_cleared_checkpoint", "A checkpoint is cleared by a renewal.", cleared)
 A_REPLAY = Property("a_replay", "A restarted member has entries to replay.", replays)
-TWO_AT_WORK = Property("two_at_work", "A client works on without its lease while another holds the lock.", both_work, 2)
+TWO_AT_WORK = Property("two_at_work", "A client is active without its lease while another holds the lock.", both_work, 2)

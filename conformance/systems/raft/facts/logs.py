@@ -45,7 +45,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     if index > old.last:
         raise damage.gap(node, index)
     if node.role == "StateLeader":
-        reason = f"it replaces entry {index} while it leads term {node.term}"
+        reason = f"it replaces entry {index} while it is leader in term {node.term}"
         evidence = (cluster.reigns[node.term].evidence(), node.last_append())
         raise Violation(LEADER_APPEND_ONLY, node.id, reason, evidence=evidence)
     if index <= node.base:  # what a snapshot covers is not read again
@@ -54,7 +54,7 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
         entries, index = entries[node.base + 1 - index :], node.base + 1
     log = extended(cluster, node, old.at(index - 1), entries, node.term)
     if (shared := common_prefix(old, log)) < node.commit:
-        reason = f"it gives up entry {shared + 1}, which is committed"
+        reason = f"it truncates entry {shared + 1}, which is committed"
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_commit(),))
     if shared < node.durable.log.last:
         _require_conflict(cluster, node, old.at(shared + 1))
@@ -236,7 +236,7 @@ def first_snapshot(cluster: FactCluster, node: FactServer, index: int, term: int
 
 def _different_beginnings(node: FactServer) -> CannotBeJudged:
     return CannotBeJudged(
-        f"base: expected node {node.id} to begin with the same snapshot as the others, or with nothing: "
+        f"base: expected node {node.id} to start with the same snapshot as the others, or with nothing: "
         "the trace must begin with the cluster's first start"
     )
 

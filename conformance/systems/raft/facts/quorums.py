@@ -168,6 +168,6 @@ def _blame(
     change = node.log.last_change()
     if change and Config not in cluster.hooks and node.log.at(change) not in cluster.declared:
         return CannotBeJudged(
-            f"expected {needs}, but no fact shows the membership after entry {change}: the hook for config is probably missing"
+            f"expected {needs}, but no fact contains the membership after entry {change}: the hook for config is probably missing"
         )
     return None

@@ -179,7 +179,9 @@ def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
             node.role = "StateCandidate" if fact.role == "candidate" else "StateFollower"
         return
     if not term:
-        raise CannotBeJudged(f"term: expected node {node.id} to lead a term above 0: the hook for term is probably missing")
+        raise CannotBeJudged(
+            f"term: expected node {node.id} to be leader in a term above 0: the hook for term is probably missing"
+        )
     safety.require_no_other_leader(cluster, node, term)
     if term < node.term:
         return
@@ -264,7 +266,7 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
             if cluster.has_real_order and quorums.is_chosen(cluster, node, log):
                 raise CannotBeJudged(
                     f"index: expected a commit of entry {index} before node {node.id} applies it: "
-                    "the hook for commit probably prints too late (it may be left out), or the lines are out of order"
+                    "the hook for commit probably prints too late (it may be omitted), or the lines are out of order"
                 )
             raise safety.applied_too_early(node, index, node.last_append())
         quorums.require_chosen(cluster, node, log)

@@ -142,7 +142,7 @@ _CONFIG_OPTIONS: dict[str, tuple[str, Callable[[str], object]]] = {
 def _first_index(value: str) -> int:
     index = scan_unsigned(value)
     if index > MAX_INDEX:
-        raise BadDirective(f"a log that begins at {index} could reach 2**64, where Go's indexes overflow to 0")
+        raise BadDirective(f"a log that starts at {index} could reach 2**64, where Go's indexes overflow to 0")
     return index
 
 

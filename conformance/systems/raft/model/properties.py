@@ -143,7 +143,7 @@ def keeps(promise: str) -> Callable[[Local], bool]:
 
 PANIC = Property("no_panic", "No member panics.", no_panic)
 PAPER = (
-    Property("election_safety", "No two members lead the same term.", election_safety, 2, ascending=True),
+    Property("election_safety", "No two members are leader in the same term.", election_safety, 2, ascending=True),
     Property("log_matching", "Logs that share an entry are identical up to it.", log_matching, 2, ascending=True),
     Property("state_machine_safety", "Members agree on what is committed.", state_machine_safety, 2, ascending=True),
     Property(
@@ -167,7 +167,7 @@ CLIENT = (
         "An applied, and so acknowledged, entry is never replaced.",
         keeps("acknowledged_writes_survive"),
     ),
-    Property("reads_are_linearizable", "A read sees everything applied before it was sent.", keeps("reads_are_linearizable")),
+    Property("reads_are_linearizable", "A read observes all that was applied before it.", keeps("reads_are_linearizable")),
 )
 
 
@@ -237,7 +237,7 @@ def sometimes(setup: Setup) -> tuple[Property, ...]:
         (setup.changes > setup.explicit and setup.replace, Property("joint_left", "A joint membership is left.", joint_left)),
         (setup.changes > 0 and setup.promote, Property("promoted", "A learner becomes a voter.", promoted)),
         (setup.compactions > 0, Property("snapshot_installed", "A follower installs a snapshot.", snapshot_installed)),
-        (setup.reads > 0, Property("answered", "A read is answered.", answered)),
-        (setup.transfers > 0, Property("transferred", "Another member leads after a transfer.", transferred)),
+        (setup.reads > 0, Property("answered", "A read gets a response.", answered)),
+        (setup.transfers > 0, Property("transferred", "Another member is leader after a transfer.", transferred)),
     )
     return tuple(witness for switch, witness in wanted if switch)

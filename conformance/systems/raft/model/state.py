@@ -83,7 +83,7 @@ class Running(NamedTuple):
 
     def _waiting(self) -> tuple[tuple[tuple[object, ...], str], ...]:
         writes = self.writes if self.ready is None else (self.ready,)
-        return (writes, "to write"), (self.answers, "answers"), (self.applies, "to apply"), (self.reads, "reads to answer")
+        return (writes, "to write"), (self.answers, "responses"), (self.applies, "to apply"), (self.reads, "reads to serve")
 
 
 def _entry(entry: Entry) -> str:

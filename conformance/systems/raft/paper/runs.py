@@ -171,7 +171,7 @@ def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *
     if state.voters_outgoing is not None:
         node.outgoing = tuple(sorted(state.voters_outgoing))
     if state.role == "StateLeader":
-        safety.require_leader(cluster, node, "shows the role of a leader", None)
+        safety.require_leader(cluster, node, "reports the role of a leader", None)
 
 
 def _adopt_term(cluster: RunCluster, node: RunServer, term: int) -> None:

@@ -26,7 +26,7 @@ def recovery_failure(cluster: Cluster, client: Client, pass_timeout: Callable[[]
     """
     committed = _new_commit(cluster, client, pass_timeout)
     if committed is None:
-        seen = "no member leads" if cluster.leader() is None else "the leader does not commit its log"
+        seen = "no member is leader" if cluster.leader() is None else "the leader does not commit its log"
         return f"{COMMIT_WITHIN_TIMEOUTS} election timeouts after everything healed {seen}"
     for _ in range(SETTLED_WITHIN_TIMEOUTS):
         unsettled = _unsettled(cluster, committed)
@@ -57,7 +57,7 @@ def _new_commit(cluster: Cluster, client: Client, pass_timeout: Callable[[], obj
 def _unsettled(cluster: Cluster, committed: int) -> str | None:
     leader = cluster.leader()
     if leader is None:
-        return "no member leads"
+        return "no member is leader"
     conf_state = leader.conf_state
     if conf_state.voters_outgoing and conf_state.auto_leave:
         return "the joint membership has not been left"

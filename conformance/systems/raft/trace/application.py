@@ -41,7 +41,7 @@ def answer_read(cluster: Cluster, node: Node, read: str, index: int) -> None:
     """The answer is from a state as of `index`."""
     asked = safety.take_read(cluster, read)
     if node.applied is not None and index > max(node.applied, node.snapshot_index):
-        reason = f"the read {read} is answered from a state that the node does not have"
+        reason = f"the read {read} is served from a state that the node does not have"
         expected = f"at most {max(node.applied, node.snapshot_index)}"
         guard = READ_IS_APPLIED if index > node.commit else None
         raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", expected, index, guard=guard)

@@ -78,8 +78,8 @@ def send_vote(cluster: Cluster, node: Node, message: Message) -> None:
         return
     request = node.handling
     if request is None or request.type != "MsgVote" or request.from_ != message.to or request.term != message.term:
-        reason = "it grants a vote that nobody has requested"
-        expected = "a vote request at hand, with the same term, from the node that is answered"
+        reason = "it grants a vote that no candidate has requested"
+        expected = "a vote request at hand, with the same term, from the node that gets the vote"
         asked_once = any((candidate, term) == (message.to, message.term) for candidate, term, _, _ in cluster.vote_requests)
         guard = None if asked_once else VOTE_REQUESTED
         raise Violation(MESSAGE_ORIGIN, node.id, reason, "message.to", expected, message.to, guard=guard)

@@ -116,7 +116,9 @@ class Ledger:
         """The log of the leader of a term."""
         reign = self.reigns.get(term)
         if reign is None:
-            raise CannotBeJudged(f"no event shows who leads term {term}: expected a trace from the first start of the cluster")
+            raise CannotBeJudged(
+                f"no event names the leader of term {term}: expected a trace from the first start of the cluster"
+            )
         return reign.log
 
     # ---- commitment

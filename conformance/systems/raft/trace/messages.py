@@ -98,9 +98,9 @@ def _confirm(cluster: Cluster, answer: Message, ready: int) -> None:
 
 
 def _promise_broken(node: Node, restart: Restart, guard: Guard | None) -> Violation:
-    reason = f"an answer of node {node.id} arrives from before a restart that shows that it was not stored"
+    reason = f"node {node.id} sent this response before a restart, which lost what the response acknowledges"
     evidence = (Evidence(restart.line, f"node {node.id} has restarted without it"),)
-    expected, seen = "no answer before its write", "one that a crash undid"
+    expected, seen = "no response before its write", "one that a crash undid"
     return Violation(DURABLE_STATE, node.id, reason, "message", expected, seen, evidence, guard)
 
 

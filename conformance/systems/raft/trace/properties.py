@@ -70,7 +70,7 @@ CONFIG_CHANGE = Property(
 )
 ONE_CHANGE_AT_A_TIME = Property(
     "one_change_at_a_time",
-    "A leader accepts no membership change while one in its log is not applied (checked if the recording has the options).",
+    "A leader accepts no membership change while one in its log is not applied (checked if the trace has the options).",
     "Raft thesis, section 4.1; etcd-io/raft doc.go",
 )
 DURABLE_STATE = Property(
@@ -80,7 +80,7 @@ DURABLE_STATE = Property(
 )
 READS_ARE_LINEARIZABLE = Property(
     "reads_are_linearizable",
-    "A read sees every entry that was applied anywhere before the read was requested.",
+    "A read observes every entry that was applied anywhere before the read was requested.",
     "Raft thesis, section 6.4; etcd api guarantees",
 )
 NO_PANIC = Property("no_panic", "No node finds its own state impossible.", "etcd-io/raft (Logger.Panicf)")

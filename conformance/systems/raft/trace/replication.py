@@ -267,13 +267,13 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
     if message.index == 0:
         return
     if message.to != node.id and message.term not in cluster.reigns:
-        reason = "it acknowledges entries in a term that nobody leads"
+        reason = "it acknowledges entries in a term without a leader"
         evidence, expected = (_request(node),), "a term with a leader"
         raise Violation(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
     leader = node.log if message.to == node.id else cluster.leader_log(message.term)
     index = message.index
     if index > node.log.last or index > leader.last:
-        reason, guard = "it acknowledges entries that nobody sent", ACKNOWLEDGES_APPEND
+        reason, guard = "it acknowledges entries that no leader sent", ACKNOWLEDGES_APPEND
         if index > node.log.last:
             reason, guard = "it acknowledges entries that it does not have", ACKNOWLEDGES_OWN_ENTRY
         expected = f"at most {min(node.log.last, leader.last)}"

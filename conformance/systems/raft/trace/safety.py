@@ -202,7 +202,7 @@ def take_read(ledger: Ledger, read: str) -> AskedRead:
 
 def stale_read(node: Replica, read: str, asked: AskedRead, index: int, guard: Guard | None = None) -> Violation:
     """The violation of a read that is served as of an index below the least that it must see."""
-    reason = f"the read {read} does not see what had been applied when it was requested"
+    reason = f"the read {read} does not observe what had been applied when it was requested"
     evidence = (asked.applied, Evidence(asked.line, f"the read {read} is requested"))
     return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {asked.least}", index, evidence, guard)
 

@@ -32,7 +32,7 @@ def told(state: State | None, field: str, event: str) -> int:
     """A number that only this event can show; what is left out elsewhere follows from other events."""
     number: int | None = None if state is None else getattr(state, field)
     if number is None:
-        raise CannotBeJudged(f"state.{field}: expected in an event {event}, since no other event shows it")
+        raise CannotBeJudged(f"state.{field}: expected in an event {event}, since no other event contains it")
     return number
 
 

@@ -33,7 +33,7 @@ def begun_before(actor: str, before: int, last: int) -> CannotBeJudged:
     """The error for a first start with entries that nothing explains."""
     return CannotBeJudged(
         f"state.last_index: expected {before} at the first start of node {actor}, got {last}: "
-        "no event shows what its stored entries are; the trace must begin with the cluster's first start"
+        "no event contains its stored entries; the trace must begin with the cluster's first start"
     )
 
 
@@ -109,6 +109,6 @@ def _lost(node: Node, field: str, seen: object) -> Violation:
     last = f"{stored.log.last_term()}/{stored.log.last}"
     expected = f"at least term {stored.term}, vote {stored.vote or 'none'}, last entry {last}"
     reason = "after a restart it lacks state stored before one of its responses was delivered"
-    what = f"an answer of node {node.id} is received, so what was handed out with it is stored"
+    what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
     return Violation(DURABLE_STATE, node.id, reason, field, expected, seen, (proof,))

@@ -58,15 +58,15 @@ class Violation(Rejected):
         if self.happened:
             who = f"node {self.node}"
             sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
-            return sentence + (f"; expected {self.expected}, seen {self.seen}" if self.expected else "")
+            return sentence + (f"; expected {self.expected}, got {self.seen}" if self.expected else "")
         return (
-            f"event {self.event}, node {self.node}: {self.reason}; {self.field}: expected {self.expected}, seen {self.seen}; "
+            f"event {self.event}, node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}; "
             f"the {self.event - 1} events before are accepted{self.proviso}"
         )
 
     def details(self, path: str | None) -> dict[str, object]:
         """For the details of a result; `path` is the file of the Run or trace."""
-        here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, seen {self.seen}"
+        here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}"
         evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or here)]
         guard = {} if self.guard is None else {"guard": self.guard._asdict()}
         return {

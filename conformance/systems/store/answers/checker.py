@@ -40,7 +40,7 @@ class AnswersProperty(NamedTuple):
     sentence: str
 
 
-SAME_ANSWERS = AnswersProperty("same_answers", "Every answer is that of the reference store to the same requests.")
+SAME_ANSWERS = AnswersProperty("same_answers", "Every response is that of the reference store to the same requests.")
 
 
 class OtherAnswer(Rejected):
@@ -59,7 +59,7 @@ class OtherAnswer(Rejected):
     def message(self) -> str:
         """One sentence for people."""
         place = "" if self._file is None else f" at {self._file}:{self._line}"
-        return f"{self._where}{place}: {self._what}; the {self._accepted} answers before are the same"
+        return f"{self._where}{place}: {self._what}; the {self._accepted} responses before are the same"
 
     def details(self, path: str) -> dict[str, object]:
         """For the details of a result; `path` is the file that is judged."""
@@ -74,7 +74,7 @@ class OtherAnswer(Rejected):
 
     @property
     def _what(self) -> str:
-        return f"{self._field}: expected {self._expected}, seen {self._seen}"
+        return f"{self._field}: expected {self._expected}, got {self._seen}"
 
 
 class CannotBeReplayed(CannotBeJudged):
@@ -208,8 +208,8 @@ class Replay:
         if self.start.was_in_use:
             field, expected, seen = difference
             raise CannotBeReplayed(
-                f"expected a recording that begins with an empty store, but {where} shows earlier use: "
-                f"{field}: expected {shortened(expected)}, seen {shortened(seen)}"
+                f"expected a trace that starts with an empty store, but {where} shows earlier use: "
+                f"{field}: expected {shortened(expected)}, got {shortened(seen)}"
             )
 
 

@@ -70,7 +70,7 @@ class AnswersReader:
             base = Path(self._path).with_name(name + ending)
             if base.exists():
                 return base
-        raise InvalidInput(self._path, None, f"expected the recording {name}.ndjson.gz beside the overlay")
+        raise InvalidInput(self._path, None, f"expected the trace {name}.ndjson.gz in the overlay's folder")
 
     def _laid_over(self, base: Path) -> Iterator[Block]:
         """Read the recording with the overlay's exchanges in their places, one in a block."""

@@ -253,7 +253,7 @@ def has_resumed(state: Local) -> bool:
     return isinstance(state, Client) and state.member is None and any(each.got for each in state.watches)
 
 
-A_VICTIM = Property("a_victim", "A watcher's response waits until the channel has room.", has_group(Group.VICTIM))
+A_VICTIM = Property("a_victim", "A watcher's response waits until the channel has capacity.", has_group(Group.VICTIM))
 A_CANCELED_WATCH = Property("a_canceled_watch", "A watch was canceled by a compaction.", has_group(Group.COMPACTED))
 A_FUTURE_WATCH = Property("a_future_watch", "A watch waits for more than the next revision.", waits)
 PROGRESS_TOLD = Property("progress_told", "A client has received a progress notification.", is_told)

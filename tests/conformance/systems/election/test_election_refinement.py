@@ -220,8 +220,8 @@ def test_actions_read_and_change_what_is_their_owners() -> None:
     breaches = set(Locality(OWN, SENT).breaches(BY_CANDIDATE))
     owners = {each for each in breaches for symbol, actions in ALONE.items() if symbol.name in each and each.startswith(actions)}
     assert breaches - owners == {
-        "elector_try.new_request asks whether sent is not so",  # of one's own request, as own_request says
-        "elector_release.new_request asks whether sent is not so",
+        "elector_try.new_request reads that sent is false",  # of one's own request, as own_request says
+        "elector_release.new_request reads that sent is false",
     }
 
 

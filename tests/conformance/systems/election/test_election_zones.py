@@ -105,8 +105,8 @@ def test_a_counterexample_with_symbolic_time_can_be_replayed() -> None:
     result = explore("election-timing-just-below-operators", (), Limits())
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
-    assert "a: leads, renews" in evidence[-1]["what"]
-    assert "b: leads, renews" in evidence[-1]["what"]
+    assert "a: is leader, renews" in evidence[-1]["what"]
+    assert "b: is leader, renews" in evidence[-1]["what"]
     assert replay(str(result.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
 
 

@@ -207,7 +207,7 @@ def makes_of_another(do: Action, n: spec.Node, k: spec.Node) -> None:
     ("wrong", "breach"),
     [
         (reads_of_another, "reads_of_another.guard reads current of another"),
-        (asks_what_was_not_sent, "asks_what_was_not_sent.guard asks whether begun is not so"),
+        (asks_what_was_not_sent, "asks_what_was_not_sent.guard reads that begun is false"),
         (changes_of_another, "changes_of_another changes leader of others"),
         (takes_back, "takes_back takes begun back"),
         (makes_of_another, "makes_of_another makes committed of what it reads committed of another"),

@@ -138,7 +138,7 @@ def test_a_store_that_was_in_use_before(tmp_path: Path, lines: list[Line]) -> No
     result = check(tmp_path / "x.ndjson", [head(len(lines)), *lines])
     assert result.verdict is Verdict.INVALID
     assert result.details["line"] == len(lines) + 1
-    assert "expected a recording that begins with an empty store" in result.message
+    assert "expected a trace that starts with an empty store" in result.message
 
 
 @pytest.mark.parametrize(
@@ -296,7 +296,7 @@ def test_bad_overlays(tmp_path: Path, lines: list[Line], first: Line | None, mes
 def test_an_overlay_without_its_recording(tmp_path: Path) -> None:
     result = check(tmp_path / "y.v35.overlay.ndjson", [head(3, "3.5.33")])
     assert result.verdict is Verdict.INVALID
-    assert "expected the recording y.ndjson.gz beside the overlay" in result.message
+    assert "expected the trace y.ndjson.gz in the overlay's folder" in result.message
 
 
 # ---- cases
@@ -320,11 +320,11 @@ def test_cases(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("broken", "message"),
     [
-        (case(PUT, PUT), "case c, step 1 (Put): resp.header.revision: expected 3, seen 2"),
-        (case(PUT, died=True), "case c: server_died: expected false, seen true"),
+        (case(PUT, PUT), "case c, step 1 (Put): resp.header.revision: expected 3, got 2"),
+        (case(PUT, died=True), "case c: server_died: expected false, got true"),
         (case(PUT, DEADLY | {"resp": ok(3)}), "case c, step 1 (Txn): err: expected code 14: the server panics ("),
-        (case(PUT, DEADLY | GONE), "case c: server_died: expected true, seen false"),
-        (case(PUT | {"resp": None} | GONE), "case c, step 0 (Put): err: expected nothing, seen code 14"),
+        (case(PUT, DEADLY | GONE), "case c: server_died: expected true, got false"),
+        (case(PUT | {"resp": None} | GONE), "case c, step 0 (Put): err: expected nothing, got code 14"),
     ],
 )
 def test_broken_cases(tmp_path: Path, broken: Line, message: str) -> None:

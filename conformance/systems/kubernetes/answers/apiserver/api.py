@@ -88,7 +88,7 @@ class ApiChecker(ComparingChecker):
     """Judges the answers in order. `events` counts those that are accepted."""
 
     def __init__(self, authorization: Authorization = "AlwaysAllow") -> None:
-        super().__init__(SAME_ANSWERS, "the recording has no response")
+        super().__init__(SAME_ANSWERS, "the trace has no response")
         self._clock = Clock()
         self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(authorization))
         self._answers: dict[int, Any] = {}
@@ -113,7 +113,7 @@ class ApiChecker(ComparingChecker):
 
     def _compare(self, line: int, exchange: Exchange, code: int, answer: Any) -> None:
         if exchange.code is UNSET:
-            raise CannotBeJudged("code: expected the HTTP status of the answer")
+            raise CannotBeJudged("code: expected the HTTP status of the response")
         difference = self._comparison.difference(normal_form(answer), _normal_form(exchange.answer), "answer")
         if code != exchange.code:
             difference = Difference("code", code, exchange.code)

@@ -41,7 +41,7 @@ def remark(line: bytes) -> str:
     recorded, minor = str(_header(line).kubernetes or ""), f"v{VERSION['major']}.{VERSION['minor']}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
-    return f"the answers are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
+    return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
 
 
 def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:

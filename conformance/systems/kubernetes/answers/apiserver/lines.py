@@ -43,5 +43,5 @@ class LineReader(Generic[AnyHeader]):
         except Incomplete:
             raise InvalidInput(self._path, self._lines.line, "expected a whole line, got one that is cut off") from None
         if self._expected is not None and count < self._expected:
-            problem = f"expected {self._expected} requests, the recording ends after {count}"
+            problem = f"expected {self._expected} requests, the trace ends after {count}"
             raise InvalidInput(self._path, self._lines.line, problem)

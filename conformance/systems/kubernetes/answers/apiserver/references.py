@@ -29,5 +29,5 @@ def _referred(reference: re.Match[str], answers: Mapping[int, Any]) -> str:
         for step in reference[2].split("/"):
             found = found[int(step)] if isinstance(found, list) else found[step]
     except (LookupError, TypeError, ValueError):
-        raise NothingThere(f"{reference[0]}: the answer to request {reference[1]} has no {reference[2]}") from None
+        raise NothingThere(f"{reference[0]}: the response to request {reference[1]} has no {reference[2]}") from None
     return found if isinstance(found, str) else json.dumps(found)

@@ -45,7 +45,7 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
     except msgspec.ValidationError as error:
         raise InvalidInput(path, 1, f"options: {error}") from None
     if options.revision > 1:
-        raise InvalidInput(path, 1, "options.revision: expected a server that began without objects, not with those of --data")
+        raise InvalidInput(path, 1, "options.revision: expected a server that started without objects, not with those of --data")
     return run, RunChecker(options)
 
 

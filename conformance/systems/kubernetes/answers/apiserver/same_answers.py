@@ -17,7 +17,7 @@ class AnswersProperty(NamedTuple):
     sentence: str
 
 
-SAME_ANSWERS = AnswersProperty("same_answers", "Every answer is one that the reference may give.")
+SAME_ANSWERS = AnswersProperty("same_answers", "Every response is one that the reference may give.")
 
 
 class Asked(NamedTuple):
@@ -39,11 +39,11 @@ class OtherAnswer(Rejected):
     @property
     def message(self) -> str:
         """One sentence for people."""
-        return f"line {self._line}: {self._request}: {self._field}: expected {self._expected}, seen {self._seen}"
+        return f"line {self._line}: {self._request}: {self._field}: expected {self._expected}, got {self._seen}"
 
     def details(self, path: str) -> dict[str, object]:
         """For the details of a result."""
-        what = f"{self._request}: {self._field}: expected {self._expected}, seen {self._seen}"
+        what = f"{self._request}: {self._field}: expected {self._expected}, got {self._seen}"
         others = self._excluded_by or ()
         core = {"core": [_in_order(each) for each in (*others, Asked(self._line, self._request))]}
         return {

@@ -124,13 +124,13 @@ class Step(Struct):
         try:
             convert([self.answer, *self.wrong], list[Shown])
         except ValidationError as error:
-            raise ValueError(f"an answer: {error}") from None
+            raise ValueError(f"a response: {error}") from None
 
     def __str__(self) -> str:
         return f"{self.step}: {self.request.op} {self.request.key}".rstrip()
 
 
-NOT_RIGHT = Described("an answer that is not right")
+NOT_RIGHT = Described("an incorrect response")
 
 
 class _RejectedByCaller(storage.StorageError):
@@ -163,7 +163,7 @@ class StorageChecker(ComparingChecker):
     """Judges the steps in order. `events` counts those that are accepted."""
 
     def __init__(self) -> None:
-        super().__init__(SAME_ANSWERS, "the recording has no response")
+        super().__init__(SAME_ANSWERS, "the trace has no response")
         self._server = Server.alone()
         self._history = Server.alone()  # the same writes, and nothing is compacted
         self._changes: list[tuple[str, Answer]] = []

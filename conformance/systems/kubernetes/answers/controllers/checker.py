@@ -65,7 +65,7 @@ class ControllersProperty(NamedTuple):
     sentence: str
 
 
-SAME_AT_REST = ControllersProperty("same_at_rest", "After each step the cluster comes to rest in the same state.")
+SAME_AT_REST = ControllersProperty("same_at_rest", "After each step the cluster converges to the same state.")
 
 
 class Difference(NamedTuple):
@@ -107,14 +107,14 @@ class OtherState(Rejected):
     @property
     def _what(self) -> str:
         where = [f"step {self._found.step}", self._found.object, self._found.field]
-        return f"{': '.join(filter(None, where))}: expected {self._expected}, seen {self._seen}"
+        return f"{': '.join(filter(None, where))}: expected {self._expected}, got {self._seen}"
 
 
 class ControllersChecker(ComparingChecker):
     """Takes the steps in order. `events` counts those after which all is the same."""
 
     def __init__(self, header: ControllersHeader) -> None:
-        super().__init__(SAME_AT_REST, "no step has an object at rest, a write, or a request to a listed kind")
+        super().__init__(SAME_AT_REST, "no step has a converged object, a write, or a request to a listed kind")
         self._header = header
         self._cluster, self._names = Cluster(), Names()
         roles = self._cluster.send(get(resource_of(KINDS_BY_NAME["ClusterRole"]).everywhere)).body["items"]
@@ -143,7 +143,7 @@ class ControllersChecker(ComparingChecker):
             past = self._cluster.now - begin
             self._cluster.rest(max(0, (step.seconds or 0) - past), (step.seconds or LONGEST_S) + 2)
         except Unrest as problem:
-            raise OtherState(Difference(line, step.number, "", "", "a state at rest", Described(str(problem)))) from None
+            raise OtherState(Difference(line, step.number, "", "", "a converged state", Described(str(problem)))) from None
         except (KeyError, TypeError, AttributeError) as error:
             raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
         sent, self._cluster.writes = self._cluster.writes, []

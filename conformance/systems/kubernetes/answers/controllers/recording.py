@@ -106,7 +106,7 @@ class StepReader:
         if step:
             yield first, [step]
         if count < self.header.steps:
-            raise InvalidInput(self._path, None, f"expected {self.header.steps} steps, the recording ends after {count}")
+            raise InvalidInput(self._path, None, f"expected {self.header.steps} steps, the trace ends after {count}")
 
     def _numbered(self) -> Iterator[tuple[int, Line]]:
         for first, lines in self._lines.blocks():

@@ -58,7 +58,7 @@ class OtherDecision(Rejected):
     @property
     def _what(self) -> str:
         where = [self._case, self._place.node and f"node {self._place.node}", self._place.plugin, self._place.field]
-        return f"{': '.join(filter(None, where))}: expected {self._expected}, seen {self._seen}"
+        return f"{': '.join(filter(None, where))}: expected {self._expected}, got {self._seen}"
 
 
 class DecisionChecker(ComparingChecker):
@@ -69,7 +69,7 @@ class DecisionChecker(ComparingChecker):
         if [name for name in header.filters if name != MISSING_FILTER] != filters:
             problem = f"filters: expected {', '.join(filters)}, got {', '.join(header.filters)}"
             raise InvalidInput(path, 1, problem)
-        super().__init__(SAME_DECISIONS, "the recording has no decision")
+        super().__init__(SAME_DECISIONS, "the trace has no decision")
         self._profile = DEFAULT_PROFILE._replace(weights=header.weights)
         self._cluster: Cluster | None = None
 

@@ -96,9 +96,9 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
             continue
         outcomes.violated(
             ID,
-            f"{former.name} believes to hold Lease {former.lease} for at least {seconds:.1f} s "
+            f"{former.name} believes that it holds Lease {former.lease} for at least {seconds:.1f} s "
             f"after {next_.name} has acquired it; only an audit log tells whether both have written",
-            (former.first, f"{former.name} leads"),
+            (former.first, f"{former.name} is leader"),
             (next_.first, f"{next_.name} acquires the Lease"),
-            (former.last, f"{former.name} {'gives it up' if former.is_given_up else 'still leads'}"),
+            (former.last, f"{former.name} {'steps down' if former.is_given_up else 'is still leader'}"),
         )

@@ -36,7 +36,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
                     f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line))
                 )
         elif previous is not None and previous.last.time <= first.time:
-            what += ", which has logged no end: it has crashed or was killed" * (previous.name != name)
+            what += ", which has logged no exit: it has crashed or was killed" * (previous.name != name)
         if first.kind is Kind.ACQUIRES:
             timeline.add(name, mark_of(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
@@ -47,7 +47,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         if successor := late.get(belief):
             timeline.add(name, Band(end, last.time, "former", f"believes to hold {lease}", (last.log.path, last.line)))
             after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
-            what = f"{name} gives up Lease {lease} only {after}: it was paused or stalled"
+            what = f"{name} stops holding Lease {lease} only {after}: it was paused or stalled"
             timeline.add(name, mark_of(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
         elif belief.is_given_up:
             how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"

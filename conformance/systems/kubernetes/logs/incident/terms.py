@@ -78,7 +78,7 @@ def _draw_election(
     name, what = cluster.name(witness.leader), f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
     lost = cut_off or (_last_loss(previous, witness, before) if previous is not None else None)
     if previous is not None and previous.leader != witness.leader:
-        what += f" in place of {cluster.name(previous.leader)}"
+        what += f" instead of {cluster.name(previous.leader)}"
     if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
         gap = f"at least {lasting(seconds)} without a leader"
         timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
@@ -115,7 +115,9 @@ def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after:
             timeline.add(name, mark_of(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
     elif next_ is not None and own is not None and own.time - next_.entry.time > LATE_S:
         late = f"{lasting(own.time - next_.entry.time)} after {cluster.name(next_.leader)} was elected"
-        timeline.add(name, Band(end, own.time, "former", f"believes to lead term {witness.term}", (own.log.path, own.line)))
+        timeline.add(
+            name, Band(end, own.time, "former", f"believes that it is leader in term {witness.term}", (own.log.path, own.line))
+        )
         timeline.add(name, mark_of(own, Weight.LEADER, f"{name} steps down only {late}: it was paused or partitioned"))
     timeline.add(name, Band(begin, end, "leader", f"term {witness.term}", place))
     return cut_off

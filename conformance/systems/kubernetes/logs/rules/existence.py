@@ -33,7 +33,7 @@ class Absences(Rule):
         if absence.by is not None and life.until >= absence.by:
             proof, is_later = (life.place, f"it exists up to resourceVersion {life.until} at least"), absence.is_certain
         elif read is not None and request is not None and self.clocks.precedes(request, read):
-            proof = read.place, f"the {read.verb} that began at {time_text(read.began)} finds it"
+            proof = read.place, f"the {read.verb} that started at {time_text(read.began)} finds it"
 
             def is_later() -> bool:
                 return absence.is_certain() and self.clocks.precedes(request, read)

@@ -29,7 +29,7 @@ class Lists(Absences):
         if listing.oldest:
             self.checked(ID)
             if not listing.oldest <= at <= (listing.newest or at):
-                self._report(listing, f"was asked for {'exactly' if listing.newest else 'at least'} {listing.oldest}")
+                self._report(listing, f"was requested at {'exactly' if listing.newest else 'at least'} {listing.oldest}")
         if listing.request is not None:
             self.agenda.after(listing.request, partial(self._check_time, listing.resource, listing.request))
         if listing.items is not None:
@@ -84,12 +84,12 @@ class Lists(Absences):
         after, before, went_back_at = window.after, window.before, self.history.went_back_at
         if after is not None or before is not None:
             self.checked(ID)
-        line = request.place, f"a list that began at {time_text(request.began)} has resourceVersion {request.at}"
+        line = request.place, f"a list that started at {time_text(request.began)} has resourceVersion {request.at}"
         if after is not None and after.at > request.at:
             self.violated(
                 ID,
                 f"a list of {resource} has resourceVersion {request.at}, "
-                f"although the store had reached {after.at} before it began",
+                f"although the store had reached {after.at} before it started",
                 (after.place, f"the {after.verb} returns resourceVersion {after.at} at {time_text(after.ended)}"),
                 line,
                 is_certain=partial(self.clocks.confirms, window._replace(before=None)),
@@ -97,8 +97,8 @@ class Lists(Absences):
         elif before is not None and before.at <= request.at and (went_back_at is None or request.began > went_back_at):
             self.violated(
                 ID,
-                f"a list of {resource} has resourceVersion {request.at}, but a write that began after it gets only {before.at}",
-                (before.place, f"the {before.verb} that began at {time_text(before.began)} gets resourceVersion {before.at}"),
+                f"a list of {resource} has resourceVersion {request.at}, but a write that started after it gets only {before.at}",
+                (before.place, f"the {before.verb} that started at {time_text(before.began)} gets resourceVersion {before.at}"),
                 line,
                 is_certain=partial(self.clocks.confirms, window._replace(after=None)),
             )

@@ -60,7 +60,7 @@ class Revisions(Rule):
                 "revisions_follow_time",
                 f"a response has resourceVersion {request.at} before the write that gets {later.at} is sent",
                 (request.place, f"this {request.verb} returns resourceVersion {request.at} at {time_text(request.ended)}"),
-                (later.place, f"this {later.verb} begins at {time_text(later.began)} and gets {later.at}"),
+                (later.place, f"this {later.verb} starts at {time_text(later.began)} and gets {later.at}"),
                 is_certain=lambda: clock.is_one,
             )
 

@@ -74,7 +74,7 @@ class Succession(Rule):
 
     def _report_listed(self, version: Version, before: Version) -> None:
         listed = before.listed or before.first
-        what = "a list at" if listed.source == facts.LIST else "a get that asks for at least"
+        what = "a list at" if listed.source == facts.LIST else "a get that requests at least"
         self.violated(
             "list_consistent",
             f"{what} resourceVersion {before.until} has {version.what} at {before.at}, "
@@ -96,7 +96,7 @@ class Succession(Rule):
             f"{new.what} has lost the write with resourceVersion {new.at}: a later {read.verb} returns {old.at}",
             (new.typed.place, f"{new.what} {_was(new)} at resourceVersion {new.at}"),
             (window.after.place, f"the store has reached {window.after.at} by {time_text(window.after.ended)}"),
-            (read.place, f"the {read.verb} that began at {time_text(read.began)} returns {old.at}"),
+            (read.place, f"the {read.verb} that started at {time_text(read.began)} returns {old.at}"),
             is_certain=lambda: self.clocks.confirms(window) and (read.verb != "list" or self.history.has_lost_nothing()),
         )
 

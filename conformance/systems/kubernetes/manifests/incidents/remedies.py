@@ -92,7 +92,7 @@ class _Case:
             if "apply" in self.verbs:
                 yield from self._rollout_without_surge(ref)
             if node := self._pod(ref).get("nodeName"):
-                what = f"replace nodeName of {named(ref)} by a nodeSelector, so that the scheduler sees its pods"
+                what = f"replace nodeName of {named(ref)} by a nodeSelector, so that the scheduler places its pods"
                 yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOST: node}})
                 what, drawback = f"remove nodeName from {named(ref)}", "its pods may run on any node"
                 yield self._pod_patch(ref, what, {"nodeName": None}, drawback)

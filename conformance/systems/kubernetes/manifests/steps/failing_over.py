@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 
 FAILOVER = Due("failover")
 MANAGER = Ref("Component", "", "kube-controller-manager")
-STALE = "its successor does not see the last writes"
+STALE = "its successor's cache lacks the last writes"
 LATE = "no status is written until its successor takes over"
 
 

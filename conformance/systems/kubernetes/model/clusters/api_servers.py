@@ -40,7 +40,7 @@ def idle_watch(_bugs: Bugs) -> Cluster:
         return len(answers) < len(requests) or not _has_error(answers[-1])
 
     promise = Promise(
-        "watch_goes_on", "A watch goes on after a restart of its API server, however seldom its kind changes.", goes_on
+        "watch_goes_on", "A watch resumes after a restart of its API server, however seldom its kind changes.", goes_on
     )
     return Cluster(promise, {"user": User(requests)})
 
@@ -66,7 +66,7 @@ def repeated_changes(_bugs: Bugs) -> Cluster:
     def shows_the_past(view: View, states: Mapping[str, Any]) -> bool:
         return all(names(each.body["items"]) == names(view.at(version_of(each), "configmaps")) for each in states["reader"])
 
-    sentence = "A list shows the objects that there were at its version."
+    sentence = "A list contains the objects that existed at its version."
     reader = User((send("GET", f"{MAPS}?{ANY_VERSION}", server=1),))
     writer = User((new(CONFIG_MAPS, "a"), send("DELETE", f"{MAPS}/a")))
     promise = Promise("lists_are_right", sentence, shows_the_past)
@@ -94,7 +94,7 @@ def two_holders(_bugs: Bugs) -> Cluster:
         return codes(states["a"]) + codes(states["b"]) != [200, 200]
 
     users = {name: User((send("PUT", path, {"metadata": {"name": "l"}, "spec": {"holderIdentity": name}}),)) for name in "ab"}
-    promise = Promise("no_lost_update", "No update of a Lease replaces one that its sender has not seen.", one_holds)
+    promise = Promise("no_lost_update", "No update of a Lease replaces one that its sender has not read.", one_holds)
     return Cluster(promise, users, (new(LEASES, "l"),))
 
 
@@ -167,7 +167,7 @@ def deleted_namespace(_bugs: Bugs) -> Cluster:
 
     creations = [new(CONFIG_MAPS, name, "n", server=1) for name in "ab"]
     user = User((creations[0], send("DELETE", NAMESPACES.path("", "n")), seen, creations[1]))
-    sentence = "Nothing is created in a namespace by an API server that has seen its deletion."
+    sentence = "Nothing is created in a namespace by an API server that has observed its deletion."
     return Cluster(Promise("no_orphans", sentence, is_rejected), {"user": user}, (new(NAMESPACES, "n", ""),), lagging=1)
 
 

@@ -198,7 +198,7 @@ def late_collector(bugs: Bugs) -> Cluster:
     def is_clean(view: View, states: Mapping[str, Any]) -> bool:
         return len(states["user"]) == 1 and not view.all(f"configmaps/{DEFAULT}")
 
-    promise = Promise("dependents_go", "When its owner is deleted, an object goes, too.", is_clean, is_goal=True)
+    promise = Promise("dependents_go", "When its owner is deleted, an object is deleted, too.", is_clean, is_goal=True)
     collector = watching(garbage_collector(bugs.of(ControllerBugs())), CONFIG_MAPS)
     programs = {
         "manager": run(bugs, collector, crashes=True),
@@ -214,7 +214,7 @@ def held_namespace(bugs: Bugs) -> Cluster:
         found = [each for each in view.all("namespaces") if each["metadata"]["name"] == "demo"]
         return not view.all("pods/demo") or all(condition(each, "NamespaceContentRemaining") != "False" for each in found)
 
-    promise = Promise("conditions_are_right", "A namespace says what is left in it.", is_said)
+    promise = Promise("conditions_are_right", "The conditions of a namespace say what is left in it.", is_said)
     pod = new(PODS, "p", "demo", metadata={"finalizers": ["example.com/hold"]}, spec=TEMPLATE["spec"])
     setup = new(NAMESPACES, "demo", ""), new(SERVICE_ACCOUNTS, DEFAULT, "demo"), pod
     manager = run(bugs, namespace(bugs.of(ControllerBugs())), has_clock=True)

@@ -105,7 +105,7 @@ def promised_place(bugs: Bugs) -> Cluster:
 
     return cluster(
         bugs,
-        Promise("promises_are_kept", "A pod leaves the place to a nominated pod that it must not run beside.", waits),
+        Promise("promises_are_kept", "A pod avoids the node of a nominated pod that it must not run with.", waits),
         (pod("loner", port=80, affinity={"podAntiAffinity": alone}, **HIGH), pod("web", app="web", **HIGH)),
         new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
         no_taints("a"),
@@ -126,7 +126,7 @@ def impossible_pod(bugs: Bugs) -> Cluster:
 
     return cluster(
         bugs,
-        Promise("room_is_given_back", "A pod that cannot run keeps no room.", runs, is_goal=True, begins=begins),
+        Promise("room_is_given_back", "A pod that cannot run reserves no capacity.", runs, is_goal=True, begins=begins),
         (nomination, pod("small")),
         new_node("a", metadata={"labels": {HOSTNAME: "a"}}),
         no_taints("a"),
@@ -164,7 +164,7 @@ def excluded_namespace(bugs: Bugs) -> Cluster:
     beside = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
     return cluster(
         bugs,
-        avoids("a", "affinity_is_kept", "A pod runs beside pods of the namespaces that its affinity chooses."),
+        avoids("a", "affinity_is_kept", "A pod runs with pods of the namespaces that its affinity selects."),
         (pod("new", affinity=beside),),
         new(NAMESPACES, "infra", "", metadata={"labels": {"team": "infra"}}),
         new(SERVICE_ACCOUNTS, DEFAULT, "infra"),
@@ -180,7 +180,7 @@ def requests_as_a_whole(bugs: Bugs) -> Cluster:
     whole = {"resources": {"requests": {"cpu": "3"}}, "containers": TEMPLATE["spec"]["containers"]}
     return cluster(
         bugs,
-        avoids("small", "least_used_first", "A pod goes to the node that is used least with it."),
+        avoids("small", "least_used_first", "A pod is bound to the node that is least allocated with it."),
         (new(PODS, "new", spec=whole),),
         new_node("small", "4"),
         no_taints("small"),
@@ -243,7 +243,7 @@ def uneven_zones(bugs: Bugs) -> Cluster:
     closed = {"taints": [{"key": "closed", "effect": "NoSchedule"}]}
     return cluster(
         bugs,
-        avoids("a", "spread_evenly", "A pod goes to no zone that has too many already."),
+        avoids("a", "spread_evenly", "A pod is bound in no zone that has too many already."),
         (pod("new", topologySpreadConstraints=spread),),
         new_node("a", "4", metadata={"labels": {ZONE: "a"}}),
         no_taints("a"),
@@ -288,7 +288,7 @@ def small_cluster(bugs: Bugs) -> Cluster:
 
     return cluster(
         bugs,
-        Promise("important_pods_run", "An important pod takes the place of another one.", gives_way, is_goal=True, begins=begins),
+        Promise("important_pods_run", "A pod of higher priority preempts another one.", gives_way, is_goal=True, begins=begins),
         (pod("new", **HIGH),),
         new_node("a"),
         no_taints("a"),

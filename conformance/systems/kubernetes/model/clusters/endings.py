@@ -142,7 +142,7 @@ def rebooted_node(bugs: Bugs) -> Cluster:
         crashes=True,
         has_clock=True,
     )
-    promise = Promise("running_pods_are_known", "No pod is gone while its containers run.", are_known)
+    promise = Promise("running_pods_are_known", "No pod is removed while its containers run.", are_known)
     programs = {CLOCK: Clock(30), "kubelet": kubelet, "user": User((send("DELETE", nodes.POD),))}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), nodes.new_pod()), {"crashes": 1, "time": 0})
 

@@ -41,7 +41,7 @@ def restarted_kubelet(bugs: Bugs) -> Cluster:
     def is_over(view: View, states: Mapping[str, Any]) -> bool:
         return len(states["user"]) == 1 and not view.all("pods") and not states["kubelet"].outside.pods
 
-    promise = Promise("containers_end", "When a pod is gone, its containers end.", is_over, is_goal=True)
+    promise = Promise("containers_end", "When a pod is removed, its containers stop.", is_over, is_goal=True)
     programs = {"kubelet": _kubelet(bugs, crashes=True), "user": User((_force(),))}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"crashes": 1})
 
@@ -52,7 +52,7 @@ def replaced_pod(bugs: Bugs) -> Cluster:
     def is_there(view: View, states: Mapping[str, Any]) -> bool:
         return len(states["user"]) < 3 or "p" in names(view.all("pods"))
 
-    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not ended.", is_there)
+    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not stopped.", is_there)
     successor = new(PODS, "p", spec=SPEC)
     user = User((send("DELETE", POD), _force(), successor))
     programs = {CLOCK: Clock(1), "kubelet": _kubelet(bugs, has_clock=True), "user": user}
@@ -72,7 +72,7 @@ def ended_pod(bugs: Bugs) -> Cluster:
     def is_there(view: View, states: Mapping[str, Any]) -> bool:
         return len(states["workload"]) < 2 or "p" in names(view.all("pods"))
 
-    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not ended.", is_there)
+    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not stopped.", is_there)
     return _created_again(bugs, promise, send("DELETE", POD))
 
 
@@ -91,7 +91,7 @@ def full_node(bugs: Bugs) -> Cluster:
         value = {"metadata": {"name": pod}, "target": {"name": "n"}}
         return User((send("POST", f"{PODS.path(DEFAULT, pod)}/binding", value),))
 
-    promise = Promise("machines_have_room", "The containers of a machine have the room that they request.", has_room)
+    promise = Promise("machines_have_room", "The containers of a machine have the resources that they request.", has_room)
     schedulers = {name: binding(name) for name in ("first", "second")}
     programs = {CLOCK: Clock(1), "kubelet": _kubelet(bugs, has_clock=True), **schedulers}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), *map(one_cpu, schedulers)), {"time": 0})
@@ -113,7 +113,7 @@ def dead_node(bugs: Bugs) -> Cluster:
     def are_known(view: View, states: Mapping[str, Any]) -> bool:
         return {each.uid for each in _running(states)} <= {each["metadata"]["uid"] for each in view.all("pods")}
 
-    promise = Promise("running_pods_are_known", "No pod is gone while its containers run.", are_known)
+    promise = Promise("running_pods_are_known", "No pod is removed while its containers run.", are_known)
     taint = User((send("PATCH", NODE, {"spec": {"taints": [TAINT]}}),))
     manager = run(bugs, taint_eviction(bugs.of(ControllerBugs())), has_clock=True)
     programs = {CLOCK: Clock(GRACE_S), "manager": manager, "kubelet": _kubelet(bugs, has_clock=True), "user": taint}

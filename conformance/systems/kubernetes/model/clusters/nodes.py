@@ -105,7 +105,7 @@ def renewed_lease(bugs: Bugs) -> Cluster:
         declared = next(each["lastTransitionTime"] for each in node["status"]["conditions"] if each["type"] == "Ready")
         return not 0 < seconds(declared) - seconds(lease["spec"]["renewTime"]) < GRACE_S
 
-    promise = Promise("alive_nodes_are_ready", "A node that renews its Lease is not declared silent.", is_alive)
+    promise = Promise("alive_nodes_are_ready", "A node that renews its Lease is not declared unreachable.", is_alive)
     manager = run(bugs, node_lifecycle(TIMES, bugs.of(ControllerBugs())), has_clock=True)
     setup = new_node("n"), new(LEASES, "n", LEASE_NAMESPACE, spec={})
     return Cluster(promise, {CLOCK: Clock(STEP_S), "manager": manager, "kubelet": Heart("n")}, setup, {"time": 2})
@@ -120,7 +120,7 @@ def silent_node(bugs: Bugs) -> Cluster:
     def has_time(states: Mapping[str, Any]) -> bool:
         return bool(states[CLOCK] <= 2 * GRACE_S)
 
-    sentence = "The pods of a silent node are marked as not ready."
+    sentence = "The pods of an unreachable node are marked as not ready."
     promise = Promise("silent_pods_are_marked", sentence, is_marked, is_goal=True, begins=has_time)
     manager = run(bugs, node_lifecycle(TIMES, bugs.of(ControllerBugs())), has_clock=True, crashes=True)
     setup = ACCOUNT, new_node("n"), new_pod(), report("p")
@@ -139,7 +139,7 @@ def total_outage(bugs: Bugs) -> Cluster:
     def nobody(view: View, _states: object) -> bool:
         return not _evicting(view)
 
-    promise = Promise("no_eviction_in_an_outage", "While all nodes are silent, no pods are evicted.", nobody)
+    promise = Promise("no_eviction_in_an_outage", "While all nodes are unreachable, no pods are evicted.", nobody)
     manager = run(bugs, node_lifecycle(TIMES, bugs.of(ControllerBugs())), has_clock=True)
     return Cluster(promise, {CLOCK: Clock(STEP_S), "manager": manager}, (new_node("a"), new_node("b")), {"time": 3})
 
@@ -153,7 +153,9 @@ def after_an_outage(bugs: Bugs) -> Cluster:
     def has_time(states: Mapping[str, Any]) -> bool:
         return bool(states[CLOCK] == 2 * GRACE_S)
 
-    promise = Promise("dead_nodes_are_evicted", "The pods of a node that stays silent are evicted.", is_evicted, True, has_time)
+    promise = Promise(
+        "dead_nodes_are_evicted", "The pods of a node that stays unreachable are evicted.", is_evicted, True, has_time
+    )
     manager = run(bugs, node_lifecycle(TIMES._replace(node_eviction_rate=1), bugs.of(ControllerBugs())), has_clock=True, lag=2)
     programs = {CLOCK: Clock(2 * GRACE_S), "manager": manager, "kubelet": Return("alive")}
     return Cluster(promise, programs, (new_node("alive"), new_node("dead")), {"time": 3})
@@ -180,7 +182,7 @@ def evicted_pod(bugs: Bugs) -> Cluster:
     def is_there(view: View, _states: object) -> bool:
         return len(view.all("pods")) == 1
 
-    promise = Promise("evicted_pods_stay", "An evicted pod stays until its kubelet has ended it.", is_there)
+    promise = Promise("evicted_pods_stay", "An evicted pod stays until its kubelet has stopped it.", is_there)
     taint = User((send("PATCH", NODE, {"spec": {"taints": [TAINT]}}),))
     programs = {"manager": run(bugs, taint_eviction(bugs.of(ControllerBugs()))), "user": taint}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()))
@@ -227,7 +229,7 @@ def _instance_check(promise: str, sentence: str, resources: Resources, *setup: S
 NEW = {"taints": [{"key": UNINITIALIZED, "value": "true", "effect": "NoSchedule"}]}
 new_instance = _instance_check(
     "new_nodes_stay",
-    "A new node stays, though the cloud does not show its instance yet.",
+    "A new node stays, though the cloud does not report its instance yet.",
     Resources(),
     new_node("n", spec=NEW, status=SILENT),
 )
@@ -239,7 +241,7 @@ stopped_instance = _instance_check(
 )
 renewed_instance = _instance_check(
     "successors_stay",
-    "A node is deleted only if its own instance is gone.",
+    "A node is deleted only if its own instance is deleted.",
     Resources(),
     new_node("n", spec={"providerID": "demo://n"}, status=SILENT),
     user=User((send("DELETE", NODE), new_node("n", spec={"providerID": "demo://n"}))),
@@ -253,7 +255,7 @@ def balancer(bugs: Bugs) -> Cluster:
         gone = "web" not in names(view.all("services"))
         return len(states["user"]) == 1 and gone and not states["manager"].outside.resources.balancers
 
-    promise = Promise("balancers_go", "When its service is deleted, a load balancer goes, too.", is_gone, is_goal=True)
+    promise = Promise("balancers_go", "When its service is deleted, a load balancer is deleted, too.", is_gone, is_goal=True)
     manager = _cloud_manager(bugs, balancers.controller, Resources(), crashes=True, has_clock=True)
     service = new(SERVICES, "web", spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
     programs = {CLOCK: Clock(10), "manager": manager, "user": User((send("DELETE", SERVICES.path(DEFAULT, "web")),))}

@@ -64,7 +64,7 @@ def memory(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
 
     def cluster(bugs: Bugs) -> Cluster:
         program = scheduler(bugs, breaks=bool(breaks), ticks=False)
-        sentence = "When the scheduler has seen everything, it knows what there is."
+        sentence = "Once the scheduler has observed every change, its cache matches the cluster."
         promise = Promise("memory_is_right", sentence, partial(_remembers_rightly, program.bugs))
         budgets = {"breaks": breaks} if breaks else {}
         return Cluster(promise, {"scheduler": program, "user": User(requests)}, (ACCOUNT, new_node("a"), *setup), budgets)
@@ -85,7 +85,7 @@ def has_room(view: View, _states: object) -> bool:
     return all(amount <= free.get(node, 0) for node, amount in used.items())
 
 
-ROOM = Promise("nodes_have_room", "No node has more pods than it has room for.", has_room)
+ROOM = Promise("nodes_have_room", "No node has more pods than it has capacity for.", has_room)
 
 
 def unknown_binding(bugs: Bugs) -> Cluster:

@@ -116,9 +116,9 @@ def _observable(server: Api, replicas: int) -> Iterator[Property]:
         one, other = (each.before if isinstance(each, Suspended) else each for each in (one, other))
         return not (_works(one) and _works(other) and type(one) is type(other))
 
-    yield Property("more_pods", "There are more pods than anybody has requested.", no_more_pods)
-    yield Property("two_leaders", "Two leaders of the same kind work at the same time.", one_leader, 2)
-    yield Property("overcommitted_node", "A node has more pods than it has room for.", rooms)
+    yield Property("more_pods", "There are more pods than were ever requested.", no_more_pods)
+    yield Property("two_leaders", "Two leaders of the same kind are active at the same time.", one_leader, 2)
+    yield Property("overcommitted_node", "A node has more pods than it has capacity for.", rooms)
 
 
 def _works(state: Any) -> bool:

@@ -26,15 +26,15 @@ class Hazard(NamedTuple):
 
 HAZARDS = {
     "more_pods": Hazard(
-        "There are more pods than anybody has requested.",
+        "There are more pods than were ever requested.",
         "a ResourceQuota on `pods` rejects the surplus; the pods of a StatefulSet have fixed names, and are never created twice",
     ),
     "two_leaders": Hazard(
-        "Two leaders of the same kind work at the same time.",
+        "Two leaders of the same kind are active at the same time.",
         "none, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline shortens the time (kubeproof failover-time)",
     ),
     "overcommitted_node": Hazard(
-        "A node has more pods than it has room for.",
+        "A node has more pods than it has capacity for.",
         "none in the control plane; the kubelet rejects the second pod, so give every pod a controller that replaces it",
     ),
     "miscounted_job": Hazard(

@@ -91,7 +91,7 @@ def model(
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
     if replicas + bool(scalings) > nodes:
-        problem = "expected at most the number of nodes, of which each has room for one pod; with scalings, one less"
+        problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
         raise InvalidInput("size.replicas", None, problem)
     pods = replicas + bool(scalings)
     lag = max(lag, pods) if lag else pods + 1

@@ -49,7 +49,7 @@ def _is_sidecar(container: Object) -> bool:
 
 @on("pods")
 def containers_end_first(write: Write, history: History) -> bool | None:
-    """A kubelet removes a pod, or reports its end, only when its containers have ended, and only a pod that was deleted."""
+    """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod."""
     if write.actor != KUBELET or not (write.request.method == "DELETE" or has_ended(write.value)):
         return None
     return not _running(history, write.value) and not write.deletes

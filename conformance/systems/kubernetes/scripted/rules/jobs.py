@@ -80,7 +80,7 @@ def backoff_limit_is_kept(write: Write, history: History) -> bool | None:
 
 @on("jobs")
 def jobs_end_as_counted(write: Write, history: History) -> bool | None:
-    """A Job ends when no pod runs and each success is counted once. It is complete only with enough successes."""
+    """A Job finishes when no pod runs and each success is counted once. It is complete only with enough successes."""
     job = write.value
     if write.old is None or _is_finished(write.old) or not _is_finished(job):
         return None
@@ -151,7 +151,7 @@ def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
 
 @converged
 def jobs_end(history: History) -> bool:
-    """Each Job has ended, and has taken its finalizer from all pods."""
+    """Each Job has finished, and has removed its finalizer from all pods."""
     return all(map(_is_finished, history.objects.all("jobs"))) and not any(map(finalizers, history.objects.all("pods")))
 
 
@@ -167,7 +167,7 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
 
 @on("jobs")
 def schedules_are_kept(write: Write, history: History) -> bool | None:
-    """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and beside an active one
+    """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that."""
     if write.actor != CRON_JOBS or not write.creates:
         return None

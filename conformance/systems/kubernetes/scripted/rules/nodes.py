@@ -128,7 +128,7 @@ def intolerant_pods_are_evicted(history: History) -> bool:
 
 @on("pods")
 def ended_pods_are_kept(write: Write, history: History) -> bool | None:
-    """Of the pods that have ended on their own, only the oldest beyond the threshold are collected."""
+    """Of the pods that have terminated on their own, only the oldest beyond the threshold are collected."""
     if write.actor != COLLECTOR or not write.deletes or history.objects.get("nodes", node_of(write.value)) is None:
         return None
     left = [pod["metadata"]["creationTimestamp"] for pod in history.objects.all("pods") if has_ended(pod) and not is_deleted(pod)]
@@ -137,7 +137,7 @@ def ended_pods_are_kept(write: Write, history: History) -> bool | None:
 
 @on("pods")
 def only_stranded_pods_are_collected(write: Write, history: History) -> bool | None:
-    """A pod is removed by force only if it has ended, if its node is gone, or if it is terminating and no kubelet will end it."""
+    """A pod is removed by force only if it has terminated, its node is deleted, or it is terminating without a kubelet."""
     if write.actor != COLLECTOR or write.old is None or has_ended(write.old):
         return None
     node = node_of(write.old)

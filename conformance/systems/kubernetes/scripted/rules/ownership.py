@@ -43,7 +43,7 @@ def _references(objects: Objects, owner: Object) -> dict[str, Object]:
 
 @on(*KINDS)
 def owned_objects_stay(write: Write, history: History) -> bool | None:
-    """The garbage collector deletes an object only if it has owners, all of which are gone or are deleted in the foreground."""
+    """The garbage collector deletes an object only if it has owners, all of which are deleted, or in foreground deletion."""
     if write.actor != COLLECTOR or not write.deletes:
         return None
     found = [_owner(history.before, reference) for reference in owners(write.old)]
@@ -52,7 +52,7 @@ def owned_objects_stay(write: Write, history: History) -> bool | None:
 
 @on(*KINDS)
 def references_stay(write: Write, history: History) -> bool | None:
-    """The garbage collector removes a reference only if its owner is gone or is being deleted."""
+    """The garbage collector removes a reference only if its owner is deleted or is being deleted."""
     kept = [reference["uid"] for reference in owners(write.new)]
     lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
     if write.actor != COLLECTOR or write.new is None or not lost:
@@ -75,7 +75,7 @@ def owners_wait_for_dependents(write: Write, history: History) -> bool | None:
 
 @converged
 def garbage_is_collected(history: History) -> bool:
-    """No object names an owner that is gone, or waits for the garbage collector."""
+    """No object names a deleted owner, or waits for the garbage collector."""
     values = [value for kind in KINDS for value in history.objects.all(kind)]
     waits = any(is_deleted(value) and {"orphan", FOREGROUND} & {*finalizers(value)} for value in values)
     return not waits and all(
@@ -116,7 +116,7 @@ def deleted_owners_create_nothing(write: Write, history: History) -> bool | None
 
 @on("secrets")
 def tokens_stay(write: Write, history: History) -> bool | None:
-    """The token of a service account is deleted only if the account is gone."""
+    """The token of a service account is deleted only if the account is deleted."""
     if write.actor == "user" or not write.deletes:
         return None
     annotations = write.value["metadata"]["annotations"]

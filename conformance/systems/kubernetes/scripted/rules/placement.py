@@ -214,7 +214,7 @@ def only_own_pods_are_bound(write: Write, _history: History) -> bool | None:
 
 @on("pods")
 def nominations_are_respected(write: Write, history: History) -> bool | None:
-    """A pod is bound to a node only if it also fits beside the pods of at least its priority that are nominated for it."""
+    """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it."""
     pod, objects = write.value, history.objects
     if not is_binding(write) or not (node := objects.get("nodes", node_of(pod))):
         return None

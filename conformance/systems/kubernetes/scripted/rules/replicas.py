@@ -117,7 +117,7 @@ def enough_stay_available(write: Write, history: History) -> bool | None:
 
 @on("pods")
 def recreated_after_the_end(write: Write, history: History) -> bool | None:
-    """With the strategy Recreate, a pod is created only when all pods of other templates have ended."""
+    """With the strategy Recreate, a pod is created only when all pods of other templates have terminated."""
     others = [pod for pod in _pods(history.objects, _deployment(write.value, history)) if not has_ended(pod)]
     return all(image(pod) == image(write.value) for pod in others) if write.creates else None
 

@@ -66,7 +66,7 @@ def claims_get_their_own_volume(write: Write, history: History) -> bool | None:
 
 @on(VOLUMES)
 def data_is_retained(write: Write, history: History) -> bool | None:
-    """A volume is released or removed only when its claim is gone, and a controller deletes it only with the policy Delete."""
+    """A volume is released or removed only when its claim is deleted, and a controller deletes it only with policy Delete."""
     is_released = at(write.new, "status", "phase") == "Released"
     if not (is_released or write.new is None or (write.deletes and write.actor != "user")):
         return None

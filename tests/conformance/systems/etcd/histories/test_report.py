@@ -86,7 +86,7 @@ def test_a_good_report(tmp_path: Path, indent: int | None) -> None:
     assert set(dict(result.details["properties"]).values()) == {"holds"}  # type: ignore[call-overload]
     assert result.details["not_judged"] == {
         "watch_filter": "no events of watches that select some keys",
-        "no_revision_reuse": "no revision that two watches or reads show",
+        "no_revision_reuse": "no revision that two watches or reads return",
         "lease_terms": "no responses with the TTL of a lease",
         "error_justified": "no rejected reads or watches",
         "watch_alive": "no watches that were open for long enough",
@@ -209,7 +209,7 @@ def test_the_operations_of_one_client_are_no_report(tmp_path: Path) -> None:
 def test_a_store_that_was_not_new(tmp_path: Path) -> None:
     result = judged(tmp_path, OPERATIONS[4:], WATCH)
     assert result.verdict == "invalid"
-    assert "operations.json:1: expected a recording of a new store, its first revision is 4" in result.message
+    assert "operations.json:1: expected a history of a new store, its first revision is 4" in result.message
 
 
 def frame(kind: int, data: bytes) -> bytes:

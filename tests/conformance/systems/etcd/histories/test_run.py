@@ -155,7 +155,7 @@ def test_a_store_without_versions(tmp_path: Path) -> None:
     kv = {key: value for key, value in KV.items() if key != "version"}
     events = [*START[:5], watched(7, 2, events=[{"kv": kv}]), *call(9, "Range", {"key": "a"}, resp=resp(2, count=1, kvs=[kv]))]
     result = judged(tmp_path / "run.ndjson", events)
-    assert (result.verdict, result.message) == ("holds", "the store has no versions of keys, so none are judged")
+    assert (result.verdict, result.message) == ("holds", "the store has no versions of keys, so none are checked")
     events += call(11, "Range", {"key": "a"}, resp=resp(2, count=1, kvs=[kv | {"value": "2"}]))
     assert judged(tmp_path / "run.ndjson", events).property == "linearizable"
 

@@ -191,7 +191,9 @@ def test_an_audit_log_tells_whether_both_have_written(tmp_path):
     result = saved(tmp_path, {"a": [(41, acquires), (80, fails)], "b": [(71, acquires)], **cluster()}, klog)
     assert result.verdict is Verdict.HOLDS
     assert {"election_safety", "one_active_leader", "cas_no_lost_update"} <= result.details["properties"].keys()
-    assert any("a gives up Lease kube-scheduler only 9.0 s" in each["what"] for each in result.details["incident"]["sentences"])
+    assert any(
+        "a stops holding Lease kube-scheduler only 9.0 s" in each["what"] for each in result.details["incident"]["sentences"]
+    )
 
 
 def test_a_leader_is_unreachable_from_the_last_broken_connection_on(tmp_path):
@@ -199,7 +201,7 @@ def test_a_leader_is_unreachable_from_the_last_broken_connection_on(tmp_path):
     told = saved(tmp_path, cluster(a=[*breaks, *wins(41, "a", 4)])).details["incident"]["sentences"]
     assert [(each["time"] - BEGIN.timestamp(), each["what"]) for each in told[-2:]] == [
         (39, "cp-b, the leader, becomes unreachable"),
-        (41, "cp-a becomes leader of term 4 in place of cp-b, after at least 2.0 s without a leader"),
+        (41, "cp-a becomes leader of term 4 instead of cp-b, after at least 2.0 s without a leader"),
     ]
 
 

@@ -118,7 +118,7 @@ def test_a_line_may_be_longer_than_the_limit(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("change", "verdict", "message"),
     [
-        (lambda text: text[:-30], Verdict.HOLDS, "the last line is cut off"),
+        (lambda text: text[:-30], Verdict.HOLDS, "the last line is truncated"),
         (lambda text: text.replace('"verb": "update"', '"verb": update', 1), Verdict.INVALID, "expected JSON"),
         (lambda text: text.replace('"verb": "update"', '"verb": 7', 1), Verdict.INVALID, "verb"),
         (lambda text: text + "done", Verdict.INVALID, "expected a JSON object or array, got 'd'"),

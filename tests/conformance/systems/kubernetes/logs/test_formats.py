@@ -65,12 +65,12 @@ def test_files_are_merged(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("change", "verdict", "message"),
     [
-        (lambda text: text[:-100], Verdict.HOLDS, "audit.log: the last line is cut off and was left out"),
-        (lambda text: text[200:], Verdict.HOLDS, "audit.log: line 1 is incomplete and left out"),
+        (lambda text: text[:-100], Verdict.HOLDS, "audit.log: the last line is truncated and was skipped"),
+        (lambda text: text[200:], Verdict.HOLDS, "audit.log: line 1 is incomplete and skipped"),
         (
             lambda text: text.replace("\n", "\n" + text[:300] + "\n", 2),
             Verdict.HOLDS,
-            "2 lines from line 2 on are incomplete and left out",
+            "2 lines from line 2 on are incomplete and skipped",
         ),
         (lambda text: text.replace('"uid": "uid-pods', '"uid": 7, "x": "', 1), Verdict.INVALID, "responseObject.metadata.uid"),
         (lambda text: "kube-apiserver " + text.replace("\n", "\nsome text\n"), Verdict.HOLDS, ""),

@@ -53,7 +53,7 @@ def test_some_of_them(cluster: str, fault: str) -> None:
 
 
 def test_a_fault_that_cannot_happen_is_rejected() -> None:
-    with pytest.raises(InvalidInput, match="this happens to none of its programs"):
+    with pytest.raises(InvalidInput, match="this happens to none of its components"):
         model(cluster="replica-set", lost_answers=1)
 
 

@@ -76,7 +76,7 @@ def with_an_unknown_master(lines: Lines) -> Lines:
     [
         (without_end, Verdict.INVALID, "the server was killed"),
         (without_a_call, Verdict.VIOLATED, "expected"),
-        (with_another_answer, Verdict.VIOLATED, "code: expected 200, seen 201"),
+        (with_another_answer, Verdict.VIOLATED, "code: expected 200, got 201"),
         (with_a_malformed_call, Verdict.INVALID, "Expected `str`, got `int` - at `$.method`"),
         (with_an_unknown_master, Verdict.INVALID, "master: expected 0 to 2, got 3"),
     ],

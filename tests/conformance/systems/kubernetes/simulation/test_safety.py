@@ -105,7 +105,7 @@ def test_pods_are_bound_where_there_is_room() -> None:
         history.pod(name)
     history.pod("a", node="n", cpu="2")
     history.pod("b", node="n")
-    with pytest.raises(Broken, match="c was bound to n, which has no room for it"):
+    with pytest.raises(Broken, match="c was bound to n, which has no capacity for it"):
         history.pod("c", node="n")
 
 
@@ -216,7 +216,7 @@ def test_pods_have_time_to_end(is_marked_first: bool) -> None:
     if is_marked_first:
         marks = {"deletionTimestamp": "2026-01-01T00:00:00Z", "deletionGracePeriodSeconds": 30}
         history.put("Pod", "a", metadata=marks, spec={"nodeName": "n"}, status={"phase": "Running"})
-    with nullcontext() if is_marked_first else pytest.raises(Broken, match="a was deleted at once, though it runs on n"):
+    with nullcontext() if is_marked_first else pytest.raises(Broken, match="a was deleted immediately, though it runs on n"):
         history.delete("Pod", "a")
 
 
@@ -252,7 +252,7 @@ def test_only_silent_nodes_are_given_up() -> None:
     history.put("Node", "n", **node("True"))
     for history.world.now_ms in (31_000, 36_000):
         history.put("Lease", "n", metadata={"namespace": "kube-node-lease"})
-    with pytest.raises(Broken, match="n was given up, though it renews its Lease"):
+    with pytest.raises(Broken, match="n was declared unreachable, though it renews its Lease"):
         history.put("Node", "n", **node("Unknown"))
 
 

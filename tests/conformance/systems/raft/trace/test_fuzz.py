@@ -57,7 +57,7 @@ def judge(folder: Path, data: bytes) -> Verdict:
     result = check_file(str(path), None, Limits())
     told = json.loads(json.dumps(result.as_json()))
     assert told["verdict"] in ("holds", "violated", "invalid") or told["message"].startswith("no property was checked")
-    assert (told["verdict"] == "holds") == (told["message"] in ("", "the last line is cut off and was left out"))
+    assert (told["verdict"] == "holds") == (told["message"] in ("", "the last line is truncated and was skipped"))
     assert (told["verdict"] == "violated") == (told["property"] is not None)
     assert "\n" not in told["message"]
     return result.verdict

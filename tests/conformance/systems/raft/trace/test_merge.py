@@ -137,14 +137,14 @@ def test_only_traces_can_be_merged(tmp_path: Path) -> None:
     paths = [write_trace(tmp_path / "trace.ndjson", trace(GOOD[0])), str(ROOT / "traces" / f"{GOOD[0]}.ndjson")]
     result = check_merged(paths, None, Limits())
     assert result.verdict is Verdict.INVALID
-    assert "expected a recording of the format etcd-raft with --merge, got run" in result.message
+    assert "expected a trace of the format etcd-raft with --merge, got run" in result.message
 
 
 def test_a_file_that_is_cut_off_is_named(tmp_path: Path) -> None:
     paths = [write_trace(tmp_path / f"{number}.ndjson", records) for number, records in enumerate(by_node(trace(GOOD[0])))]
     Path(paths[1]).write_bytes(Path(paths[1]).read_bytes()[:-20])
     result = check_merged(paths, None, Limits())
-    assert (result.verdict, result.message) == (Verdict.HOLDS, f"{paths[1]}: the last line is cut off and was left out")
+    assert (result.verdict, result.message) == (Verdict.HOLDS, f"{paths[1]}: the last line is truncated and was skipped")
 
 
 # ---- what is missing

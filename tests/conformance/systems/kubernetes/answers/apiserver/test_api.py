@@ -140,7 +140,7 @@ def test_a_recording_that_is_cut_off_is_invalid(tmp_path: Path) -> None:
     begin = [json.dumps(HEAD | {"requests": len(LINES)}), *lines[1:6]]
     for end, problem in (
         (lines[6][:20], "x:7: expected a whole line, got one that is cut off"),
-        ("", "x:7: expected 11 requests, the recording ends after 5"),
+        ("", "x:7: expected 11 requests, the trace ends after 5"),
     ):
         path.write_text("\n".join([*begin, end]))
         result = check_file(str(path), None, Limits())
@@ -149,10 +149,10 @@ def test_a_recording_that_is_cut_off_is_invalid(tmp_path: Path) -> None:
 
 
 def test_answers_of_other_versions_are_judged_with_a_remark(tmp_path: Path) -> None:
-    path, remark = tmp_path / "x", "the answers are those of Kubernetes v1.3.1, the reference gives those of v1.36"
+    path, remark = tmp_path / "x", "the responses are those of Kubernetes v1.3.1, the reference gives those of v1.36"
     for number, message in (
         (0, ""),
-        (5, "line 7: request 5: GET /api/v1/namespaces/default/configmaps: code: expected 200, seen 7; "),
+        (5, "line 7: request 5: GET /api/v1/namespaces/default/configmaps: code: expected 200, got 7; "),
     ):
         lines = [deepcopy(line) for line in LINES]
         lines[number]["code"] = 7 if number else 201

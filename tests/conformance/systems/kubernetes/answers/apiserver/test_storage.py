@@ -120,7 +120,7 @@ def test_a_right_answer_among_the_wrong_ones_is_found(tmp_path: Path) -> None:
     steps = [read(listed(6), "List", "/pods", listed(5), listed(4), recursive=True, resourceVersion="5")]
     result = check(tmp_path / "x", *steps)
     assert (result.verdict, result.details["line"]) == (Verdict.VIOLATED, len(WRITES) + 2)
-    assert result.message.startswith("line 7: read: List /pods: wrong: expected an answer that is not right, seen")
+    assert result.message.startswith("line 7: read: List /pods: wrong: expected an incorrect response, got")
 
 
 def test_every_combination_of_options_is_judged(tmp_path: Path) -> None:

@@ -87,13 +87,13 @@ def test_the_same_work_holds(tmp_path: Path) -> None:
     [
         (
             changed(6, lambda line: line["object"]["status"].update(readyReplicas=1)),
-            "line 6: step 1: ReplicaSet/demo/web: status.readyReplicas: expected 2, seen 1",
+            "line 6: step 1: ReplicaSet/demo/web: status.readyReplicas: expected 2, got 1",
         ),
-        (changed(11, lambda line: line["object"].update(since=1)), "line 11: step 2: Pod/demo/web-~2: since: expected 2, seen 1"),
-        (LINES[:4] + LINES[5:], "line 2: step 1: Pod/demo/web-~2: expected this object, seen nothing"),
+        (changed(11, lambda line: line["object"].update(since=1)), "line 11: step 2: Pod/demo/web-~2: since: expected 2, got 1"),
+        (LINES[:4] + LINES[5:], "line 2: step 1: Pod/demo/web-~2: expected this object, got nothing"),
         (
             changed(9, lambda line: line["write"].update(times=2)),
-            "line 7: step 2: replicaset-controller: create Pod web-~: expected 1 times, seen 2 times",
+            "line 7: step 2: replicaset-controller: create Pod web-~: expected 1 times, got 2 times",
         ),
         (changed(8, lambda line: line["answer"].update(code=403)), "line 7: step 2: answer: "),
     ],
@@ -154,7 +154,7 @@ def one_step(kind: str, do: list[Line], at_rest: dict[str, Line], **header: Any)
 def test_a_recording_without_facts_is_unknown(tmp_path: Path, do: list[Line]) -> None:
     result = check(tmp_path, one_step("Pod", do, {}))
     assert (result.verdict, result.details["properties"]) == (Verdict.UNKNOWN, {})
-    assert "no step has an object at rest" in result.message
+    assert "no step has a converged object" in result.message
 
 
 @pytest.mark.parametrize(("address", "verdict"), [("None", Verdict.HOLDS), ("set", Verdict.VIOLATED)])
