@@ -56,7 +56,7 @@ class Versions:
 def as_written(value: Any) -> Any:
     """A copy of a JSON value as Go writes it and clients read it: 3.0 is 3."""
     if isinstance(value, dict):
-        return {name: as_written(each) for name, each in value.items()}
+        return {name: each if type(each) is str else as_written(each) for name, each in value.items()} if value else {}
     if isinstance(value, list):
         return [as_written(each) for each in value]
     if isinstance(value, float) and value.is_integer() and abs(value) < EXPONENT_FROM:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import pickle
 from collections.abc import Iterator
+from functools import lru_cache
 
 from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import at_least
@@ -39,7 +41,13 @@ def problems(template: Object, field: str) -> Iterator[Cause]:
     """Problems with a template."""
     yield from label_problems(template["metadata"].get("labels") or {}, f"{field}.labels")
     yield from annotation_problems(template["metadata"].get("annotations") or {}, f"{field}.annotations")
-    yield from pod_spec.template_problems(template, field)
+    yield from _spec_problems(pickle.dumps(template), field)
+
+
+@lru_cache(maxsize=64)
+def _spec_problems(pickled: bytes, field: str) -> tuple[Cause, ...]:
+    """Most updates of a workload leave its template as it is."""
+    return (*pod_spec.template_problems(pickle.loads(pickled), field),)
 
 
 def selected_problems(spec: Object, kind: str) -> Iterator[Cause]:

@@ -5,10 +5,11 @@ An object is an envelope with its kind, and a message whose fields have the numb
 
 from __future__ import annotations
 
+import pickle
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timedelta
-from functools import cache
+from functools import cache, lru_cache
 from struct import unpack
 from typing import Any
 
@@ -20,6 +21,8 @@ MAGIC = b"k8s\0"
 INTEGERS = {"bool": 64, "int32": 32, "int64": 64}
 """Types that are varints, and the bits that count."""
 EPOCH = datetime(1970, 1, 1)
+REMEMBERED_SIZES = range(100, 10_000)
+"""Elements of so many bytes are read only once: a client sends the same containers and managedFields with each update."""
 
 
 def parse_protobuf(body: bytes, api_version: str, kind: str) -> Any:
@@ -94,11 +97,19 @@ def _value(value: int | bytes, type_: Type) -> Any:
     if type_.name in INTEGERS:
         number = as_integer(value, INTEGERS[type_.name])
         return bool(number) if type_.name == "bool" else number
+    if type_.is_struct and len(as_data(value)) in REMEMBERED_SIZES:
+        return pickle.loads(_pickled(value, type_))
     if type_.is_struct:
         return _read(as_data(value), _numbers(type_), {})
     if type_.element is not None:
         return [_value(element, type_.element) for number, element in read_fields(as_data(value)) if number == 1]
     return SCALARS[type_.name](as_data(value))
+
+
+@lru_cache(maxsize=256)
+def _pickled(data: bytes, type_: Type) -> bytes:
+    """A struct in a form of which a copy is made several times as fast as it is read."""
+    return pickle.dumps(_read(data, _numbers(type_), {}))
 
 
 def _time(data: bytes) -> str | None:

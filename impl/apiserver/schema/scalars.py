@@ -130,7 +130,7 @@ def int_or_string(value: Any) -> int | str:
 def untyped(value: Any) -> Any:
     """Any JSON value. Integers of more than 64 bits lose their last digits."""
     if isinstance(value, dict):
-        return {name: untyped(each) for name, each in value.items()}
+        return {name: untyped(each) for name, each in value.items()} if value else {}
     if isinstance(value, list):
         return [untyped(each) for each in value]
     if isinstance(value, Number) or (type(value) is int and not -(2**63) <= value < 2**63):

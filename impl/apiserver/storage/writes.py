@@ -90,12 +90,10 @@ def update(
     cached: Object | None = None,
     *,
     ignore_not_found: bool = False,
-    writes_new: bool = False,
 ) -> Operation[Object]:
     """Replace an object by what `change` makes of it, which may raise StorageError. An equal object is not written.
 
-    With `ignore_not_found`, `change` is given an empty object where there is none. With `writes_new`, the first update of a new
-    object is always written.
+    With `ignore_not_found`, `change` is given an empty object where there is none.
     """
     name = prepared(key).encode()
     is_current = cached is None
@@ -112,7 +110,7 @@ def update(
             found, is_current = (yield from _read(name)), True
             continue
         data = encoded(new)
-        if found.revision and data == found.data and not (writes_new and found.is_new):
+        if found.revision and data == found.data:
             if is_current:
                 return found.value()
             found, is_current = (yield from _read(name)), True
@@ -124,13 +122,18 @@ def update(
 
 
 def replace(key: str, value: Object, old: Object, *, writes_new: bool = False) -> Operation[Object]:
-    """Replace an object, given as it was read. Raises PreconditionFailed if it was changed, NotFound if it was deleted."""
+    """Replace an object, given as it was read. Raises PreconditionFailed if it was changed, NotFound if it was deleted.
+
+    An equal object is not written, except with `writes_new` as the first update of a new object.
+    """
     name, new = prepared(key).encode(), encode(value)
     data = encoded(new)
-    if new == old and data == encoded(old):  # Python takes 1 and true for equal
-        return (
-            yield from update(key, lambda _: value, Preconditions(resource_version=version_of(old)), old, writes_new=writes_new)
-        )
+    if new == old:
+        found = yield from _read(name)
+        if str(found.revision) != version_of(old):
+            raise PreconditionFailed if found.revision else NotFound(found.at)
+        if data == found.data and not (writes_new and found.is_new):  # Python takes 1 and true for equal
+            return found.value()
     done = yield from _if_unchanged(name, parsed_version(version_of(old)), PutRequest(name, data))
     if done.succeeded:
         return with_version(new, _revision(done))

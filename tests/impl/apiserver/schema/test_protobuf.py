@@ -44,6 +44,14 @@ POD = body(
 )
 
 
+def test_elements_that_are_read_again_share_nothing():
+    pod = body("Pod", field(2, field(2, CONTAINER + field(2, "i" * 80))))
+    first = parse_protobuf(pod, "v1", "Pod")["spec"]["containers"][0]
+    first["ports"].clear()
+    second = parse_protobuf(pod, "v1", "Pod")["spec"]["containers"][0]
+    assert (second["image"], second["ports"]) == ("i" * 80, [{"containerPort": 80, "protocol": "TCP"}])
+
+
 def test_a_pod():
     value, problems = decode(parse_protobuf(POD, "v1", "Pod"), "v1", "Pod")
     assert problems == []
