@@ -183,7 +183,8 @@ def main():
             if len(caches) == 2:
                 work()
         except ConnectionError:
-            time.sleep(0.01)
+            # The bug needs the event of a write whose response was lost, which a busy machine delivers late.
+            changed.wait(1) if "first-only" in OPTIONS else time.sleep(0.01)
             changed.set()
 
 
