@@ -5,14 +5,19 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Collection, Hashable, Iterable
+import weakref
+from collections.abc import Callable, Collection, Hashable, Iterable
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Protocol
 
 import psutil
 
 SAMPLE_S = 0.02
+OPEN_MAX = 200
+"""The status files of threads that stay open. A process may usually have 1,024 open files."""
+STATE, THREAD_COUNT = 0, 17
+"""Fields of a thread's status file, counted from the first one after the program's name."""
 
 
 class Probe(Protocol):
@@ -32,8 +37,7 @@ class ThreadProbe:
     """Reads the scheduler's state of each thread from Linux's /proc, which psutil does not offer."""
 
     def __init__(self) -> None:
-        self._awake = 0, ""
-        """The process and the thread that were last found awake. On a busy machine they often still are."""
+        self._processes: dict[int, _Threads] = {}
 
     def progress(self, pids: Collection[int]) -> Hashable:
         """The processor time of each process in nanoseconds."""
@@ -41,14 +45,42 @@ class ThreadProbe:
 
     def are_asleep(self, pids: Collection[int]) -> bool:
         """Stops at the first thread that is awake."""
-        if self._awake[0] in pids and _is_awake(self._awake[1]):
-            return False
-        self._awake = next(((pid, each) for pid in pids for each in _threads([pid]) if _is_awake(each)), (0, ""))
-        return not self._awake[0]
+        if self._processes.keys() != {*pids}:
+            self._processes = {pid: _Threads(pid, OPEN_MAX // len(pids)) for pid in pids}
+        return all(each.are_asleep() for each in self._processes.values())
 
     def interval_s(self) -> float:
         """The states are exact, so there is no need to wait."""
         return 0
+
+
+class _Threads:
+    """The threads of a process. The status files of some stay open, since opening one costs more than reading it."""
+
+    def __init__(self, pid: int, open_max: int) -> None:
+        self._pid, self._open_max = pid, open_max
+        self._readers: list[Callable[[], bytes]] = []
+
+    def are_asleep(self) -> bool:
+        """The threads are listed again only if one has ended or their number has changed."""
+        is_asleep, are_current = self._look()
+        if is_asleep and not are_current:
+            paths = [f"{each}/stat" for each in _threads(self._pid)]
+            self._readers = [_reader(each) if n < self._open_max else partial(_read, each) for n, each in enumerate(paths)]
+            is_asleep, _ = self._look()
+        return is_asleep
+
+    def _look(self) -> tuple[bool, bool]:
+        """Whether the known threads sleep, and whether they are all that the process has."""
+        are_current = bool(self._readers)
+        for number, read in enumerate(self._readers):
+            # The fields follow the name of the program, which may contain parentheses (proc_pid_stat(5)).
+            fields = read().rpartition(b")")[2].split(maxsplit=THREAD_COUNT + 1)
+            if fields and fields[STATE] in (b"R", b"D"):
+                self._readers.insert(0, self._readers.pop(number))  # on a busy machine it is often still awake at the next look
+                return False, are_current
+            are_current = are_current and bool(fields) and int(fields[THREAD_COUNT]) == len(self._readers)
+        return True, are_current
 
 
 class SamplingProbe:
@@ -75,13 +107,18 @@ class SamplingProbe:
 @cache
 def probe() -> Probe:
     """The best probe for this system."""
-    is_linux = sys.platform == "linux" and _processor_ns(os.getppid()) is not None and _threads([os.getpid()])
+    is_linux = sys.platform == "linux" and _processor_ns(os.getppid()) is not None and _threads(os.getpid())
     return ThreadProbe() if is_linux else SamplingProbe()
 
 
 def newest_pid() -> int:
     """The id of the process or thread that was created last; 0 where the system does not tell."""
-    return int(_read("/proc/sys/kernel/ns_last_pid") or 0) if isinstance(probe(), ThreadProbe) else 0
+    return int(_last_pid()() or 0) if isinstance(probe(), ThreadProbe) else 0
+
+
+@cache
+def _last_pid() -> Callable[[], bytes]:
+    return _reader("/proc/sys/kernel/ns_last_pid")
 
 
 def processes_among(pids: Iterable[int]) -> set[int]:
@@ -96,17 +133,28 @@ def _processor_ns(pid: int) -> int | None:
         return None
 
 
-def _is_awake(thread: str) -> bool:
-    """The state follows the name of the program, which may contain parentheses."""
-    return _read(f"{thread}/stat").rpartition(b")")[2][1:2] in (b"R", b"D")
+def _threads(pid: int) -> list[str]:
+    try:
+        return [f"/proc/{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]
+    except OSError:
+        return []
 
 
-def _threads(pids: Collection[int]) -> list[str]:
-    found: list[str] = []
-    for pid in pids:
-        with suppress(OSError):
-            found += [f"/proc/{pid}/task/{thread}" for thread in os.listdir(f"/proc/{pid}/task")]
-    return found
+def _reader(path: str) -> Callable[[], bytes]:
+    """A function that does what `_read` does, on a file that stays open for as long as the function exists."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY)
+    except OSError:
+        return partial(_read, path)
+
+    def read() -> bytes:
+        try:
+            return os.pread(descriptor, 512, 0)
+        except OSError:
+            return b""
+
+    weakref.finalize(read, os.close, descriptor)
+    return read
 
 
 def _read(path: str) -> bytes:

@@ -1,0 +1,50 @@
+"""The probe of threads sees those that start and end between its looks."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+import time
+
+import pytest
+
+from kubeproof.conformance.operators.harness import activity
+
+THREADS = """
+import hashlib, sys, threading, time
+stop = threading.Event()
+sleeper = threading.Thread(target=stop.wait)
+sleeper.start()
+print(flush=True)
+if input() == "replace":
+    stop.set()
+    sleeper.join()
+busy = threading.Thread(target=hashlib.pbkdf2_hmac, args=("sha256", b"", b"", 2**31 - 1))
+busy.start()
+while time.clock_gettime(time.pthread_getcpuclockid(busy.ident)) < 0.02:
+    time.sleep(0.002)
+print(flush=True)
+input()
+"""
+"""Says when its new thread is in a computation during which it never sleeps."""
+
+
+@pytest.mark.skipif(not isinstance(activity.probe(), activity.ThreadProbe), reason="needs the states of threads")
+@pytest.mark.parametrize("open_max", [activity.OPEN_MAX, 0])
+@pytest.mark.parametrize("change", ["add", "replace"])
+def test_a_new_thread_that_computes_is_seen(monkeypatch: pytest.MonkeyPatch, change: str, open_max: int) -> None:
+    monkeypatch.setattr(activity, "OPEN_MAX", open_max)
+    probe = activity.ThreadProbe()
+    with subprocess.Popen([sys.executable, "-Sc", THREADS], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as child:
+        assert child.stdin
+        assert child.stdout
+        try:
+            child.stdout.readline()
+            while not probe.are_asleep([child.pid]):
+                time.sleep(0.002)
+            print(change, file=child.stdin, flush=True)
+            child.stdout.readline()
+            time.sleep(0.01)  # else the main thread may still be awake, which would hide a missed thread
+            assert not probe.are_asleep([child.pid])
+        finally:
+            child.kill()
