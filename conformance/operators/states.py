@@ -89,6 +89,9 @@ class Normaliser:
         self._texts: dict[str, tuple[str, ...]] = {}
         """The texts that were normalised, each cut at the identifiers in it."""
         self._names: dict[tuple[str, str], str] = {}
+        self._alive: set[str] = set()
+        self._fields: dict[int, tuple[Object, Fields]] = {}
+        """The objects of earlier states by their ids. Their fields stay the same for as long as the aliases and `_alive` do."""
 
     def observe(self, value: Object) -> None:
         """Remember the name, the uid and the addresses of an object."""
@@ -118,10 +121,15 @@ class Normaliser:
         """The state that objects make up. Each is given as it was after the setup and as it is now; None stands for absent."""
         pairs = [*objects]
         alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_identifiers(now)))}
+        if alive != self._alive:
+            self._alive, self._fields = alive, {}
         found: State = {}
         for initial, now in pairs:
             if now and not initial and not is_derived(now):
-                found.setdefault(self.name(now), []).append(self.fields(now, alive))
+                name = self.name(now)
+                if id(now) not in self._fields:
+                    self._fields[id(now)] = now, self.fields(now, alive)
+                found.setdefault(name, []).append(self._fields[id(now)][1])
             elif initial and not is_derived(initial) and (changes := self._changes(initial, now, alive)):
                 found[self.name(initial) + OF_SETUP] = [changes]
         return found
@@ -165,7 +173,8 @@ class Normaliser:
     def _alias(self, text: str, alias: str) -> None:
         if text not in self._aliases:
             self._texts = {each: pieces for each, pieces in self._texts.items() if text not in each}
-        self._aliases[text] = alias
+        if self._aliases.get(text) != alias:
+            self._aliases[text], self._fields = alias, {}
 
     def _text(self, text: str, alive: set[str] | None = None) -> str:
         if len(text) < 5:

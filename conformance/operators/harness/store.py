@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver.storage.objects import PREFIX
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.backend import Backend, Committed
+from kubeproof.impl.store.records import KeyValue
 from kubeproof.impl.store.requests import (
     DeleteRangeRequest,
     PutRequest,
@@ -109,12 +110,20 @@ class ObservedStore(Server):
         """What a request would change. The API server writes only by transactions with one comparison and one operation."""
         if not isinstance(request, TxnRequest) or not isinstance(write := request.success[0], PutRequest | DeleteRangeRequest):
             return None
+        path = write.key.decode().removeprefix(PREFIX)
+        if path.startswith("/events/"):
+            return None
         probe = cast(TxnResponse, self.read(request._replace(success=request.failure), now_ms))
         if not probe.succeeded:
             return None
-        old = next((json.loads(each.value) for each in cast(RangeResponse, probe.responses[0]).kvs), None)
+        old = next((self._value(path, each) for each in cast(RangeResponse, probe.responses[0]).kvs), None)
         new = json.loads(write.value) if isinstance(write, PutRequest) else None
-        return _change(write.key.decode().removeprefix(PREFIX), old, new)
+        return _change(path, old, new)
+
+    def _value(self, path: str, stored: KeyValue) -> Object | None:
+        """A stored object. If this test has written it, it is decoded already."""
+        last = self._last.get(path)
+        return last.value if last and last.version == stored.mod_revision else cast(Object, json.loads(stored.value))
 
 
 def content(value: Object) -> Object:
