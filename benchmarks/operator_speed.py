@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any, cast
 
-from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR, Campaign, is_starved
+from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES
 from kubeproof.conformance.operators.options import Options
@@ -81,12 +81,11 @@ def alarms(file: str, command: Sequence[str], options: Options, count: int) -> i
         for seed in range(first, first + count)
     ]
     tester = Tester(campaign.operator, plan.invariants, plan.accepted, has_pairs=False)
-    jobs = 1 if campaign.probe.fixed_ports else options.jobs or TESTS_PER_PROCESSOR * available_processors()
     tester.prepare()
     oracles, found, done, repeated = Oracles(plan.steps, campaign.reference), 0, 0, 0
     for tries in range(1, TRIES + 1):
         tasks, tests = [Task(test, campaign.reference) for test in tests], []
-        for outcome in Processes(jobs).over(tester, tasks, limits.check):
+        for outcome in Processes(campaign.jobs).over(tester, tasks, limits.check):
             if is_starved(outcome.record) and tries < TRIES:
                 tests.append(outcome.record.test)
                 repeated += 1

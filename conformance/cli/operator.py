@@ -53,7 +53,9 @@ def _pattern(_context: click.Context, _parameter: click.Parameter, text: str | N
 @click.option(
     "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
 )
-@click.option("--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: six for each processor.")
+@click.option(
+    "--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: 6 to 12 for each processor."
+)
 @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same operator has passed.")
 @cluster_option
 @engine_options

@@ -33,8 +33,8 @@ REPLAY_PATIENCE = 4
 FAULT_FREE_RUNS = VOTERS
 """For each order of the built-in controllers."""
 SAMPLES_MAX = 24
-TESTS_PER_PROCESSOR = 6
-"""A test mostly waits: for the operator's timers, and to be sure that it has converged."""
+TESTS_PER_PROCESSOR, TESTS_PER_PROCESSOR_MAX = 6, 12
+"""A test mostly waits, to be sure that it has converged. If it also waits for the operator's timers, more run at a time."""
 
 
 def is_starved(record: Record) -> bool:
@@ -48,6 +48,15 @@ def is_starved(record: Record) -> bool:
     last = max((each.replica for each in record.timeline), default=0)
     lines = [each.text for each in record.timeline if each.kind == "log" and each.replica == last]
     return any(re.search("leader ?election lost", text) for text in (record.ending.message, *lines))
+
+
+def tests_per_processor(samples: Sequence[Record]) -> int:
+    """How many tests keep a processor busy, judging by runs without a fault.
+
+    The silences count twice, since a restarted operator waits for its timers again. Neither figure grows with the machine's load.
+    """
+    silence_s, processor_s = sum(each.total_silence_s for each in samples), sum(each.processor_s for each in samples)
+    return min(TESTS_PER_PROCESSOR + round(2 * silence_s / processor_s if processor_s else 0), TESTS_PER_PROCESSOR_MAX)
 
 
 class Campaign:
@@ -78,6 +87,13 @@ class Campaign:
         self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
         if not options.resume:
             self._kept.forget()
+
+    @property
+    def jobs(self) -> int:
+        """How many tests run at a time on this machine."""
+        if self.probe and self.probe.fixed_ports:
+            return 1
+        return self.options.jobs or tests_per_processor(self.samples) * available_processors()
 
     def run(self) -> None:
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
@@ -309,10 +325,8 @@ class Campaign:
 
     def _outcomes(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
         """Tests run in other processes even one at a time, so that a limit can end them."""
-        if self.probe and self.probe.fixed_ports:
-            jobs = 1
-        executor = None if jobs else self.options.cluster
-        executor = executor or Processes(jobs or self.options.jobs or TESTS_PER_PROCESSOR * available_processors())
+        is_local = jobs or (self.probe and self.probe.fixed_ports)
+        executor = (None if is_local else self.options.cluster) or Processes(jobs or self.jobs)
         for outcome in executor.over(self._tester, tasks, self._limits.check):
             self.runs += 1
             self.processor_s += outcome.record.processor_s

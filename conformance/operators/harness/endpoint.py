@@ -7,6 +7,7 @@ import ssl
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from uvicorn.server import ServerState
@@ -54,6 +55,11 @@ class Stream:
     sent: list[Event] = field(default_factory=list)
     notify: Callable[[], None] = lambda: None
     has_ended: bool = False
+    has_changes: bool = True
+    """Whether the watch may have events that are not in the backlog yet."""
+
+    def __post_init__(self) -> None:
+        self.watch.notify = partial(setattr, self, "has_changes", True)
 
     def send(self, event: Event) -> None:
         """Pass an event to the client."""

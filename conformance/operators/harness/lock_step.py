@@ -23,6 +23,8 @@ from kubeproof.impl.apiserver.messages import Response
 
 SLICE_S = 0.05
 """Sleep is counted in pieces, after each of which the operator must be found idle."""
+SLICE_SHARE, SLICE_MAX_S = 0.25, 0.5
+"""In a long silence a piece is this share of it, up to this time. A request ends a piece at once."""
 TURN_MAX = 100
 """The requests of the operator after which the components get a turn."""
 BURST_MAX, WRITES_MAX = 2000, 1000
@@ -113,7 +115,8 @@ class LockStep:
     async def sleep(self, seconds: float) -> None:
         """Wait for a request, but not longer than the replicas sleep for this time. They must be idle."""
         while True:
-            piece_s, begun = min(seconds, SLICE_S), self._loop.time()
+            piece_s = min(seconds, max(SLICE_S, SLICE_SHARE * self.silence.silent_s), SLICE_MAX_S)
+            begun = self._loop.time()
             self._arrival = self._loop.create_future()
             timer = self._loop.call_later(piece_s, self._wake)
             await self._arrival
@@ -195,7 +198,9 @@ class LockStep:
         """The open watches of a replica, with all their events in their backlogs."""
         streams = replica.endpoint.streams = [each for each in replica.endpoint.streams if not each.has_ended]
         for stream in streams:
-            stream.backlog += self._cluster.handler.events(stream.number, stream.watch)
+            if stream.has_changes:
+                stream.has_changes = False
+                stream.backlog += self._cluster.handler.events(stream.number, stream.watch)
         return streams
 
     def _send(self, replica: Replica, stream: Stream) -> None:
@@ -228,7 +233,7 @@ class LockStep:
         if replica.held:
             self.staleness += _staleness(outcome)
         if outcome.point:
-            self._log.longest_silence_s = max(self._log.longest_silence_s, silent_s)
+            self._log.silences_s.append(silent_s)
         self._require_no_hot_loop(call, outcome)
         if outcome.fault is not None:
             await self._inject(replica, call, outcome.fault)

@@ -28,7 +28,8 @@ class Log:
     def __init__(self, cluster: Cluster, judge: Judge | None) -> None:
         self.observed: set[tuple[int, str]] = set()
         self.warnings: dict[str, None] = {}
-        self.longest_silence_s = 0.0
+        self.silences_s: list[float] = []
+        """How long the operator was idle before each of its writes."""
         self.judged = 0
         """The number of writes that the judge has seen."""
         self._cluster, self._judge, self._objects = cluster, judge, dict(cluster.objects)

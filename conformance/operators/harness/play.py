@@ -99,7 +99,8 @@ class Play:
             fixed_ports=self._lock_step.replicas[0].fixed_ports(self._listeners),
             webhook_calls=self._deployment.webhooks.calls,
             warnings=tuple(self._log.warnings),
-            longest_silence_s=self._log.longest_silence_s,
+            longest_silence_s=max(self._log.silences_s, default=0.0),
+            total_silence_s=sum(self._log.silences_s),
             processor_s=self._deployment.processor_s,
         )
 

@@ -110,6 +110,8 @@ class Record(NamedTuple):
     """What the cluster has left out: webhooks that were not called, and fields that the reference only stores."""
     longest_silence_s: float = 0.0
     """The longest time for which the operator was idle before a write: its slowest timer that was observed."""
+    total_silence_s: float = 0.0
+    """The sum of these times."""
     processor_s: float = 0.0
     """The processor time of the harness and the operator together."""
 

@@ -22,17 +22,19 @@ class Silence:
         self.in_step_s = 0.0
         self.burst = 0
         """The requests since the operator has last slept without waiting for a response."""
-        self._silent_s, self._needed_s = 0.0, BRIEF_S
+        self.silent_s = 0.0
+        """Since the last change, or the last request that was no poll."""
+        self._needed_s = BRIEF_S
         self._repeats = Counter[Hashable]()
 
     @property
     def missing_s(self) -> float:
         """How much longer the operator must be silent to count as at rest."""
-        return self._needed_s - self._silent_s
+        return self._needed_s - self.silent_s
 
     def slept(self, seconds: float) -> None:
         """Note a time in which nothing has happened."""
-        self._silent_s += seconds
+        self.silent_s += seconds
         self.unchanged_s += seconds
         self.in_step_s += seconds
         self.burst = 0
@@ -44,13 +46,13 @@ class Silence:
         self.burst += 1
         self._repeats[request] += 1
         if self._repeats[request] <= REPEATS_MAX:
-            self._silent_s = 0
+            self.silent_s = 0
         if is_write:
             self._needed_s = BRIEF_S
 
     def changed(self) -> None:
         """Note that an object, or what the operator can know of it, has changed."""
-        self._silent_s = self.unchanged_s = 0
+        self.silent_s = self.unchanged_s = 0
         self._repeats.clear()
 
     def failed(self) -> None:

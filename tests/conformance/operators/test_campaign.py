@@ -314,3 +314,9 @@ def test_a_lost_lease_is_recognised_before_a_stack_trace(reason: Any, replica: i
     timeline = (Entry(1, 0, "log", "leader election lost", replica), Entry(1, 0, "log", "proc.go:290", 2))
     record = Record(OperatorTest(), Ending(reason, 1, "its last output: proc.go:290"), ({},), (), timeline)
     assert campaign.is_starved(record) == is_starved
+
+
+@pytest.mark.parametrize(("silence_s", "processor_s", "expected"), [(0, 0, 6), (0, 0.3, 6), (3, 1.5, 10), (3, 6, 7), (60, 1, 12)])
+def test_more_tests_run_at_a_time_if_they_wait_for_timers(silence_s: float, processor_s: float, expected: int) -> None:
+    sample = Record(OperatorTest(), Ending("completed", 1), total_silence_s=silence_s, processor_s=processor_s)
+    assert campaign.tests_per_processor([sample] * 2) == expected

@@ -14,7 +14,9 @@ import psutil
 import pytest
 
 from kubeproof.conformance.operators.harness import deployment, idleness
+from kubeproof.conformance.operators.harness.environment import launch
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.credentials import Certificate
 from kubeproof.tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
 
 FORKS = """
@@ -91,6 +93,16 @@ def test_it_knows_no_other_cluster(monkeypatch: pytest.MonkeyPatch, tmp_path: Pa
     assert [name for name in seen if name.startswith("KUBE") and "foreign" in seen[name]] == []
     assert seen["FILE"] == seen["KUBECONFIG"] == f"{seen['HOME']}/.kube/config"
     assert (seen["CALLERS"], len({*seen["PORTS"].split()}), os.path.exists(seen["HOME"])) == ("kept", 2, False)
+
+
+@pytest.mark.parametrize(("callers", "planned", "expected"), [("", "", "400"), ("50", "", "50"), ("50", "off", "off")])
+def test_the_settings_of_go_are_only_defaults(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, callers: str, planned: str, expected: str
+) -> None:
+    monkeypatch.setattr(os, "environ", {"GOGC": callers} if callers else {})
+    given = operator(environment={"GOGC": planned} if planned else {})
+    found = launch(given, 1, tmp_path, "https://127.0.0.1:1", Certificate(b"", b""), "token").environment
+    assert (found["GOGC"], found["GOMAXPROCS"]) == (expected, "1")
 
 
 def test_its_ports_are_recorded() -> None:
