@@ -190,6 +190,11 @@ def moved_to(name: str) -> str | None:
     return None
 
 
+def _add_old_names(module: ModuleType) -> None:
+    for old, new in RENAMED.get(module.__name__.removeprefix(f"{__name__}."), {}).items():
+        setattr(module, old, getattr(module, new))
+
+
 class _MovedFinder(MetaPathFinder):
     def find_spec(self, name: str, _path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
         today = moved_to(name)
@@ -212,8 +217,7 @@ class _MovedLoader(InspectLoader):
         assert module.__spec__ is not None
         old, new = module.__spec__.name, self._found.name
         module.__spec__ = self._found  # the import system has replaced it
-        for before, today in RENAMED.get(new.removeprefix(f"{__name__}."), {}).items():
-            setattr(module, before, getattr(module, today))
+        _add_old_names(module)
         if not hasattr(module, "__path__"):
             module.__path__ = []  # a package that is a file today: its modules have moved elsewhere
         # The import system binds a module that it loads to its package. To do so again, under the old name, would hide what the
@@ -221,6 +225,7 @@ class _MovedLoader(InspectLoader):
         for name, loaded in list(sys.modules.items()):
             if name.startswith(f"{new}.") and moved_to(inside := old + name.removeprefix(new)) == name:
                 sys.modules.setdefault(inside, loaded)
+                _add_old_names(loaded)
 
     def get_code(self, _fullname: str) -> CodeType | None:
         """The code, for `python -m`."""

@@ -68,6 +68,15 @@ print(model is today, callable(model), Setup.__module__)
     assert run(program) == "True True kubeproof.conformance.systems.raft.model.setup\n"
 
 
+def test_an_old_name_in_a_module_that_is_already_loaded() -> None:
+    program = """
+from kubeproof.conformance.systems.kubernetes.model.programs import Suspended
+from kubeproof.conformance.systems.control_plane.programs import Busy
+print(Busy is Suspended)
+"""
+    assert run(program) == "True\n"
+
+
 def test_modules_keep_their_specification() -> None:
     module = import_module("kubeproof.conformance.limits")
     assert module.__spec__ is not None
