@@ -130,6 +130,8 @@ def _advance(bugs: Bugs, view: View, situation: Situation) -> Work:
         if situation.is_ordered and not situation.is_healthy(ordinal):
             return
     yield from _scale_down(view, situation)
+    if situation.is_ordered and situation.pods.keys() - situation.ordinals:
+        return  # scaling takes precedence over updates (pkg/controller/statefulset, processCondemned)
     if situation.stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
         yield from _replace_outdated(situation)
 

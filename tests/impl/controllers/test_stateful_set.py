@@ -65,6 +65,14 @@ def test_scales_down_one_after_the_other() -> None:
     assert not bench.all("Pod")
 
 
+def test_scales_down_before_it_updates() -> None:
+    bench = running("stays:1", replicas=2)
+    bench.patch("StatefulSet", "db", {"spec": {"replicas": 1, "template": workload("stays:2")["template"]}})
+    for name in ("db-1", "db-0"):
+        assert [each["metadata"]["name"] for each in bench.all("Pod") if "deletionTimestamp" in each["metadata"]] == [name]
+        bench.delete("Pod", name, gracePeriodSeconds=0)
+
+
 def test_replaces_ended_pods() -> None:
     bench = running(replicas=2)
     uid = bench.get("Pod", "db-1")["metadata"]["uid"]
