@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import (
     CLOUD,
     CONVERGED,
     FORBIDDEN,
+    WRITE,
     History,
     Objects,
     Outcome,
@@ -25,11 +26,22 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import (
     Write,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Change, Converge, Script, Send, Wait
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Change,
+    Converge,
+    Decide,
+    Delay,
+    Fail,
+    Script,
+    Send,
+    Wait,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.server import Api, actor_of
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE, Connection
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Watch
+from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Running
 from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.cloud import Cloud
@@ -127,6 +139,7 @@ class Execution:
         """Each faulty watch recovers when so many actions are left. The text names it."""
         self._delivered: set[Connection] = set()
         """The watches that have had their chance of a fault during the present action."""
+        self._delay, self._failing = Delay(()), Fail()
         self._is_reading = self._is_converging = False
         with suppress(_Violated):
             self._run()
@@ -137,7 +150,7 @@ class Execution:
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
         old, cloud.state = setup.history, setup.history.cloud.state
         machines = {node: _copy(machine) for node, machine in old.machines.items()}
-        return replace(old, cloud=cloud, machines=machines, states=[*old.states], writes=[*old.writes])
+        return replace(old, cloud=cloud, machines=machines, states=[*old.states], writes=[*old.writes], views={})
 
     # ---- the script
 
@@ -164,12 +177,24 @@ class Execution:
             case Change():
                 action.apply(self.history)
                 self._note("change", action.sentence)
+            case Decide():
+                self._decide(action)
+            case Delay():
+                self._delay = action
+                self._recover([each for each in self._faulty if each.kind not in action.kinds])
+            case Fail():
+                self._failing = action
             case Converge():
-                self._is_converging = True
+                self._delay, self._failing, self._is_converging = Delay(()), Fail(), True
                 self._recover([*self._faulty])
                 self._pass(action.seconds)
                 self._note(CONVERGED, "the cluster has converged", CONVERGED)
                 self._is_converging = False
+
+    def _decide(self, action: Decide) -> None:
+        self._act(action.choose(self.history))
+        if not (self._kinds or self._delay.kinds):
+            self._catch_up()
 
     def _send_as_user(self, request: Request, *, is_forbidden: bool) -> None:
         read, self.history.read = self.history.read, len(self.history.writes)
@@ -206,7 +231,9 @@ class Execution:
             connection.close()
             self._faulty.pop(connection, None)
         self._connections[name] = []
-        self._processes[name] = self._starts[name](partial(self._send, name), lambda: None)
+        process = self._processes[name] = self._starts[name](partial(self._send, name), lambda: None)
+        if isinstance(process, ControllerManager):
+            self.history.views[name] = process.view
 
     def _pass(self, seconds: float) -> None:
         end = self.history.now + seconds
@@ -254,9 +281,11 @@ class Execution:
         subject, writes = _subject(request), len(self.history.writes)
         if not self._is_reading:
             self.history.read, self._is_reading = writes, request.method == "GET"
-        if self._choose(
-            process, subject, {ERROR: f"{request.method} {request.path} of {process} fails with status 500"}, request
-        ):
+        failure = f"{request.method} {request.path} of {process} fails with status 500"
+        if Fail(request.method, subject) == self._failing:
+            self._note(ERROR, failure, cause=request, process=process)
+            return FAILED
+        if self._choose(process, subject, {ERROR: failure}, request):
             return FAILED
         response = self._api.handle(request)
         if len(self.history.writes) > writes:
@@ -268,17 +297,21 @@ class Execution:
         name = f"the watch of {process} on {kind}"
 
         def choose(connection: Connection) -> str:
+            faults = {DELAY: f"{name} is delayed", EXPIRE: f"{name} falls behind", DISCONNECT: f"{name} is cut off"}
+            if kind in self._delay.kinds:
+                self._faulty[connection] = -1, name
+                self._note(self._delay.fault, faults[self._delay.fault], process=process)
+                return self._delay.fault
             if connection in self._delivered:
                 return ""
             self._delivered.add(connection)
-            faults = {DELAY: f"{name} is delayed", EXPIRE: f"{name} falls behind", DISCONNECT: f"{name} is cut off"}
             if fault := self._choose(process, kind, faults):
                 self._faulty[connection] = max(0, len(self._actions) - 1), name
             return fault
 
         if not isinstance(response.body, Watch):
             return response
-        self._connections[process].append(Connection(response.body, choose))
+        self._connections[process].append(Connection(response.body, kind, choose))
         return response._replace(body=self._connections[process][-1])
 
     def _call_cloud(self, call: Read | CloudChange, answer: Callable[[], Any]) -> Any:
@@ -298,7 +331,7 @@ class Execution:
             self._may_race(request.headers["user-agent"], _subject(request), stored)
 
     def _written(self, write: Write) -> None:
-        self._note("write", write, write.kind, write)
+        self._note(WRITE, write, write.kind, write)
 
     # ---- faults
 
@@ -332,7 +365,7 @@ class Execution:
 
     def _note(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
         """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""
-        rules: Sequence[Rule] = () if self._faults else [rule for rule in self._rules if kind in rule.kinds]
+        rules: Sequence[Rule] = () if self._faults else [rule for rule in self._rules if kind in rule.kinds or name in rule.kinds]
         outcomes = {rule.id: rule.holds(cause, self.history) for rule in rules}
         kept, violated = (frozenset([id_ for id_, outcome in outcomes.items() if outcome is wanted]) for wanted in (True, False))
         self.steps.append(Step(name, what, self.history.objects, kept, violated, self.history.now, cause, process))

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, controller, is_deleted, name, namespace, uid
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.view import View
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.node import Machine
 
@@ -20,6 +21,8 @@ DEFAULT = "default"
 CLOUD, CONVERGED, FORBIDDEN = "cloud", "converged", "forbidden"
 """What rules are checked on, besides the writes of a kind: a change in the cloud, the state in which nothing is due, and the
 Outcome of a request that must not change anything."""
+WRITE = "write"
+"""Stands for the writes of all kinds."""
 
 
 class Objects:
@@ -118,6 +121,8 @@ class History:
     machines: dict[str, Machine]
     states: list[Objects] = field(default_factory=lambda: [Objects()])
     writes: list[tuple[Write, float]] = field(default_factory=list)
+    views: dict[str, View] = field(default_factory=dict)
+    """The cache of each controller manager."""
     observed: int = 0
     """The number of the latest state that all caches have had."""
     read: int = 0

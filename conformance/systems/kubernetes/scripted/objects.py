@@ -27,6 +27,8 @@ HOLD = {"finalizers": ["example.com/hold"]}
 CLUSTER_ROLES = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterroles")
 LIMIT_RANGES = Resource("/api/v1", "limitranges")
 PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
+BYSTANDER = {"annotations": {"example.com/bystander": "yes"}}
+"""Metadata of an object that resembles those of a controller, but that it must leave alone."""
 ACCOUNT = create(SERVICE_ACCOUNTS, "default")
 """Pods need it."""
 

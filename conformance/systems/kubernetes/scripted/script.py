@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History, Objects, Rule
+from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.controller import Controller
@@ -18,7 +19,7 @@ from kubeproof.impl.scheduler.configuration import Configuration
 
 CLUSTER_WIDE = (
     *("nodes", "namespaces", "persistentvolumes", "storageclasses", "priorityclasses", "clusterroles"),
-    *("csinodes", "csidrivers", "volumeattachments", "runtimeclasses", "clusterrolebindings"),
+    *("csinodes", "csidrivers", "volumeattachments", "runtimeclasses", "clusterrolebindings", "customresourcedefinitions"),
     *(f"{kind}admission{plural}" for kind in ("validating", "mutating") for plural in ("policies", "policybindings")),
 )
 Name = str | Callable[[Objects], str]
@@ -58,6 +59,29 @@ class Change(Action):
 
     sentence: str
     apply: Callable[[History], object]
+
+
+@dataclass(frozen=True, slots=True)
+class Delay(Action):
+    """The watches of these kinds, and of no others, have a fault until the cluster converges."""
+
+    kinds: Collection[str]
+    fault: str = DELAY
+
+
+@dataclass(frozen=True, slots=True)
+class Fail(Action):
+    """The requests of processes with a method about a kind or a subresource fail, and no others, until the cluster converges."""
+
+    method: str = ""
+    subject: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Decide(Action):
+    """An action that depends on what has happened. Unless the script delays them, all caches have its writes at once."""
+
+    choose: Callable[[History], Action]
 
 
 class Script(NamedTuple):

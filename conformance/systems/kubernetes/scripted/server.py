@@ -80,7 +80,8 @@ class Api:
 
     def _write(self, request: Request, event: Event) -> Write | None:
         """Return the change of an object. The records of allocated addresses are no objects."""
-        _, _, kind, *namespace, name = event.kv.key.decode().split("/")
+        path = event.kv.key.decode().split("/")[2:]
+        kind, *namespace, name = path[1:] if "." in path[0] else path  # the keys of some kinds begin with their API group
         old = self._history.objects.get(kind, name, "".join(namespace))
         new = None if event.type is EventType.DELETE else json.loads(event.kv.value)
         if new is not None:

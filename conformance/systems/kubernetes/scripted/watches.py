@@ -14,10 +14,10 @@ GONE = Event("ERROR", {"kind": "Status", "code": 410, "reason": "Expired"})
 class Connection:
     """A watch as an informer gets it. `choose` is called before events are delivered, and returns a fault or ""."""
 
-    def __init__(self, watch: Watch, choose: Callable[[Connection], str]) -> None:
+    def __init__(self, watch: Watch, kind: str, choose: Callable[[Connection], str]) -> None:
         self.notify: Callable[[], None] = lambda: None
         self.has_ended = False
-        self.fault = ""
+        self.kind, self.fault = kind, ""
         self._watch, self._choose = watch, choose
         self._pending: list[Event] = []
         watch.notify = lambda: self.notify()

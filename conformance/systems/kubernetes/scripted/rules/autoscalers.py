@@ -5,8 +5,9 @@ from __future__ import annotations
 from fractions import Fraction
 from math import ceil, floor, inf
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, is_active
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, has, is_active, labels
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, on
+from kubeproof.conformance.systems.kubernetes.scripted.objects import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
 
 AUTOSCALER, AUTOSCALERS = "horizontal-pod-autoscaler", "horizontalpodautoscalers"
@@ -38,19 +39,30 @@ def _usage(value: Object, metric: str) -> Fraction | None:
     return amount(terms[metric]) if metric in terms else None
 
 
+def _share(pod: Object, metric: str, target: Object, *, is_down: bool) -> Fraction:
+    """Return the replicas that the usage of a pod needs. That of a pod which is starting does not count."""
+    usage = _usage(pod, metric)
+    if pod["status"]["phase"] == "Pending" or (metric == "cpu" and usage is not None and not has(pod, "Ready")):
+        return Fraction(0)
+    if "averageValue" in target:
+        return Fraction(is_down) if usage is None else usage / amount(target["averageValue"])
+    request = sum(amount(at(container, "resources", "requests", metric)) for container in pod["spec"]["containers"])
+    return (request * is_down if usage is None else usage) / (request * Fraction(target["averageUtilization"], 100))
+
+
 def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
-    """Return the replicas that meet all average values. A usage that is not known counts as whatever does not lead to scaling."""
+    """Return the replicas that meet all targets. A usage that is not known counts as whatever does not lead to scaling."""
     needs: list[Fraction | float] = []
     for autoscaler in objects.all(AUTOSCALERS):
         for metric in autoscaler["spec"]["metrics"]:
             source = metric[metric["type"].lower()]
-            name, target = source["metric"]["name"], amount(source["target"]["averageValue"])
-            if metric["type"] == "Pods":
-                usages = [_usage(pod, name) for pod in objects.all("pods") if is_active(pod)]
-                needs.append(sum(Fraction(is_down) if usage is None else usage / target for usage in usages))
-            else:
+            name, target = source.get("name") or source["metric"]["name"], source["target"]
+            if metric["type"] == "External":
                 usage = _usage(autoscaler, name)
-                needs.append((inf if is_down else 0) if usage is None else usage / target)
+                needs.append((inf if is_down else 0) if usage is None else usage / amount(target["averageValue"]))
+            else:
+                pods = [pod for pod in objects.all("pods") if is_active(pod) and labels(pod) == WEB]
+                needs.append(sum(_share(pod, name, target, is_down=is_down) for pod in pods))
     return max(needs, default=0)
 
 

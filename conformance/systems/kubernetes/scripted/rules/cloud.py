@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+    Object,
     at,
     claims,
     finalizers,
@@ -10,17 +11,24 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     has_ended,
     is_deleted,
     items,
+    labels,
     name,
+    namespace,
     node_of,
     taints,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.history import CLOUD, History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ZONE
+from kubeproof.conformance.systems.kubernetes.scripted.rules.nodes import OUT_OF_SERVICE
 from kubeproof.impl.cloud.calls import DeleteRoute, DetachDisk
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 FOREIGN = "192.168."
 """Routes to such addresses are not for pods."""
+UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+UNMOUNT_S = 360
 
 
 @on(CLOUD, "services")
@@ -32,9 +40,14 @@ def balancers_have_a_service(_cause: object, history: History) -> bool | None:
 
 @converged
 def services_have_their_balancer(history: History) -> bool:
-    """Exactly the Services of type LoadBalancer have one, with all nodes behind it and its address in their status."""
-    nodes = tuple(sorted(map(name, history.objects.all("nodes"))))
-    services = [service for service in history.objects.all("services") if service["spec"]["type"] == "LoadBalancer"]
+    """Exactly the Services of type LoadBalancer without a class have one, with all nodes that are not excluded behind it, and its
+    address in their status."""
+    nodes = tuple(sorted(name(node) for node in history.objects.all("nodes") if labels(node).get(EXCLUDED, "false") == "false"))
+    services = [
+        service
+        for service in history.objects.all("services")
+        if service["spec"]["type"] == "LoadBalancer" and "loadBalancerClass" not in service["spec"]
+    ]
     shown = {
         (f"default/{name(found)}", nodes, *[ingress["ip"] for ingress in items(found, "status", "loadBalancer", "ingress")])
         for found in services
@@ -58,7 +71,7 @@ def available_networks_have_routes(write: Write, history: History) -> bool | Non
     """A node's network is declared available only when the cloud has its route."""
     if write.actor != "route-controller" or has(write.new, "NetworkUnavailable"):
         return None
-    return (name(write.value), write.value["spec"]["podCIDR"]) in [
+    return (name(write.value), write.value["spec"].get("podCIDR")) in [
         (route.node, route.cidr) for route in history.cloud.state.resources.routes
     ]
 
@@ -71,7 +84,9 @@ def nodes_with_instances_stay(write: Write, history: History) -> bool | None:
     is_lost = any(
         not has(node, "Ready") and not taints(node, "NoSchedule") for node in history.versions("nodes", uid(write.value))
     )
-    return is_lost and name(write.value) not in [instance.name for instance in history.cloud.state.resources.instances]
+    return is_lost and write.value["spec"]["providerID"] not in [
+        instance.provider_id for instance in history.cloud.state.resources.instances
+    ]
 
 
 @on("volumeattachments")
@@ -89,12 +104,58 @@ def disks_have_one_node(write: Write, history: History) -> bool | None:
 
 @on(CLOUD)
 def disks_in_use_stay_attached(call: object, history: History) -> bool | None:
-    """A disk is detached only if no pod on its node needs it, and the node is ready, so that it has unmounted the disk."""
+    """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
+    gone, or has had six minutes."""
     if not isinstance(call, DetachDisk):
         return None
 
     def is_unused(objects: Objects) -> bool:
-        used = [claim for pod in objects.all("pods") if node_of(pod) == call.node and not has_ended(pod) for claim in claims(pod)]
-        return all(at(objects.get("persistentvolumeclaims", claim), "spec", "volumeName") != call.volume for claim in used)
+        pods = [pod for pod in objects.all("pods") if node_of(pod) == call.node and not has_ended(pod)]
+        used = [objects.get("persistentvolumeclaims", claim, namespace(pod)) for pod in pods for claim in claims(pod)]
+        return all(at(claim, "spec", "volumeName") != call.volume for claim in used)
 
-    return any(map(is_unused, history.recent)) and any(has(state.get("nodes", call.node), "Ready") for state in history.recent)
+    def has_unmounted(node: Object | None) -> bool:
+        return node is None or has(node, "Ready") or OUT_OF_SERVICE in [taint["key"] for taint in items(node, "spec", "taints")]
+
+    last_use = max(
+        (time for state, (_, time) in zip(history.states, history.writes, strict=False) if not is_unused(state)), default=0
+    )
+    is_safe = history.now - last_use >= UNMOUNT_S or any(has_unmounted(state.get("nodes", call.node)) for state in history.recent)
+    return is_safe and any(map(is_unused, history.recent))
+
+
+@on(CLOUD, "volumeattachments")
+def attached_disks_have_an_attachment(_cause: object, history: History) -> bool | None:
+    """While the cloud has a disk attached, its VolumeAttachment exists."""
+    places = [
+        (found["spec"]["source"]["persistentVolumeName"], found["spec"]["nodeName"])
+        for found in history.objects.all("volumeattachments")
+    ]
+    return {*history.cloud.state.resources.disks} <= {*places}
+
+
+@on("nodes")
+def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> bool | None:
+    """A node loses the taint of new nodes only together with getting the ID and the zone of its instance."""
+    if UNINITIALIZED not in taints(write.old, "NoSchedule") or UNINITIALIZED in taints(write.value, "NoSchedule"):
+        return None
+    facts = name(write.value), at(write.value, "spec", "providerID"), labels(write.value).get(ZONE)
+    return facts in [(instance.name, instance.provider_id, instance.zone) for instance in history.cloud.state.resources.instances]
+
+
+@converged
+def stopped_instances_have_a_taint(history: History) -> bool:
+    """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down."""
+    stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
+    return all(
+        (at(node, "spec", "providerID") in stopped and not has(node, "Ready"))
+        == ("node.cloudprovider.kubernetes.io/shutdown" in [taint["key"] for taint in taints(node, "NoSchedule")])
+        for node in history.objects.all("nodes")
+    )
+
+
+@converged
+def routes_lead_to_their_nodes(history: History) -> bool:
+    """The routes for pods are exactly those to the ranges of the nodes."""
+    routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if not route.cidr.startswith(FOREIGN)}
+    return routes == {(name(node), cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")}

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     has,
     has_ended,
     is_active,
+    is_deleted,
     items,
     labels,
     name,
@@ -23,12 +24,26 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import History, W
 
 JOBS, CRON_JOBS = "job-controller", "cronjob-controller"
 INDEX = "batch.kubernetes.io/job-completion-index"
+TRACKING = "batch.kubernetes.io/job-tracking"
 
 
 def _ever(history: History, job: str) -> list[Object]:
     """Return the last state of each pod that a Job has ever had."""
     pods = [write.value for write, _ in history.writes if write.kind == "pods" and controller(write.value) == job]
     return [*{uid(pod): pod for pod in pods}.values()]
+
+
+def _tracked(writes: list[tuple[Write, float]], job: str) -> list[Object]:
+    """Return the last state in which each pod of a Job had its finalizer. One that was dismissed while it ran does not count."""
+    found = [write for write, _ in writes if write.kind == "pods" and controller(write.value) == job]
+    last = {uid(write.value): write.value for write in found if write.creates or TRACKING in finalizers(write.old)}
+    return [pod for pod in last.values() if TRACKING in finalizers(pod) or not is_active(pod)]
+
+
+def _failures(job: Object, pods: list[Object]) -> list[Object]:
+    """Return the pods that have failed. Unless the replacement policy waits for that, so have those that are terminating."""
+    waits = job["spec"]["podReplacementPolicy"] == "Failed"
+    return _in_phase(pods, "Failed") + [pod for pod in pods if not waits and is_deleted(pod) and not has_ended(pod)]
 
 
 def _in_phase(pods: list[Object], phase: str) -> list[Object]:
@@ -60,10 +75,12 @@ def completions_not_exceeded(write: Write, history: History) -> bool | None:
     """A Job starts no pod for a completion or an index that another pod works on or has done."""
     if not (versions := _started(write, history)):
         return None
-    pods, completions = _ever(history, uid(versions[0])), versions[0]["spec"].get("completions")
+    pods, completions = _tracked(history.writes, uid(versions[0])), versions[0]["spec"].get("completions")
     if completions is None:
-        return not _in_phase(history.recent[0].controlled("pods", uid(versions[0])), "Succeeded")
-    useful = [*filter(is_active, pods), *_in_phase(pods, "Succeeded")]
+        return not _in_phase(_tracked(history.writes[: history.observed], uid(versions[0])), "Succeeded")
+    waits = versions[0]["spec"]["podReplacementPolicy"] == "Failed"
+    present = history.objects.controlled("pods", uid(versions[0]))
+    useful = [pod for pod in present if (not has_ended(pod) if waits else is_active(pod))] + _in_phase(pods, "Succeeded")
     indexes = [int(labels(pod)[INDEX]) for pod in useful if INDEX in labels(pod)]
     return len(useful) <= completions and len(indexes) == len({*indexes}) and max(indexes, default=0) < completions
 
@@ -99,7 +116,9 @@ def _action(job: Object, pod: Object) -> str:
         status["name"]: at(status, "state", "terminated", "exitCode") for status in items(pod, "status", "containerStatuses")
     }
     for rule in items(job, "spec", "podFailurePolicy", "rules"):
-        wanted = rule["onExitCodes"]
+        if any(has(pod, pattern["type"]) for pattern in items(rule, "onPodConditions")):
+            return str(rule["action"])
+        wanted = rule.get("onExitCodes", {"containerName": ""})
         relevant = [code for container, code in codes.items() if code and wanted.get("containerName", container) == container]
         if any((code in wanted["values"]) == (wanted["operator"] == "In") for code in relevant):
             return str(rule["action"])
@@ -108,7 +127,7 @@ def _action(job: Object, pod: Object) -> str:
 
 def _lost_indexes(job: Object, pods: list[Object]) -> set[str]:
     """Return the indexes that have failed for good."""
-    failures = [(labels(pod).get(INDEX, ""), _action(job, pod)) for pod in _in_phase(pods, "Failed")]
+    failures = [(labels(pod).get(INDEX, ""), _action(job, pod)) for pod in _failures(job, pods)]
     limit = job["spec"].get("backoffLimitPerIndex", inf)
     return {index for index, action in failures if action == "FailIndex" or failures.count((index, "Count")) > limit}
 
@@ -116,8 +135,8 @@ def _lost_indexes(job: Object, pods: list[Object]) -> set[str]:
 def _verdicts(job: Object, pods: list[Object], now: float) -> set[str]:
     """Return the conditions with which a Job may end after these pods. Lists of indexes have no ranges."""
     spec, succeeded, lost = job["spec"], _in_phase(pods, "Succeeded"), _lost_indexes(job, pods)
-    actions = [_action(job, pod) for pod in _in_phase(pods, "Failed")]
-    started = seconds(job["status"]["startTime"]) if "startTime" in job["status"] else now
+    actions = [_action(job, pod) for pod in _failures(job, pods)]
+    started = seconds(job["status"]["startTime"]) if "startTime" in job["status"] and not spec["suspend"] else now
     has_failed = (
         "FailJob" in actions
         or len(actions) - actions.count("Ignore") > spec["backoffLimit"]
@@ -137,7 +156,7 @@ def jobs_end_for_a_reason(write: Write, history: History) -> bool | None:
     """A Job fails or succeeds only as its limits, its deadline and its policies say."""
     targets = ("FailureTarget", "Failed"), ("SuccessCriteriaMet", "Complete")
     new = {verdict for target, verdict in targets if has(write.new, target) and not has(write.old, target)}
-    return new <= _verdicts(write.value, _ever(history, uid(write.value)), history.now) if new else None
+    return new <= _verdicts(write.value, _tracked(history.writes, uid(write.value)), history.now) if new else None
 
 
 @on("pods")
@@ -145,8 +164,49 @@ def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
     """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index."""
     if not (versions := _started(write, history)):
         return None
-    job, pods = versions[0], history.recent[0].controlled("pods", uid(versions[0]))
+    job, pods = versions[0], _tracked(history.writes[: history.observed], uid(versions[0]))
     return not _verdicts(job, pods, history.now) and labels(write.value).get(INDEX) not in _lost_indexes(job, pods)
+
+
+@on("pods")
+def running_pods_of_jobs_stay(write: Write, history: History) -> bool | None:
+    """A Job deletes a pod only if it is suspended or decided, or has more than its parallelism."""
+    if write.actor != JOBS or not write.deletes:
+        return None
+    owner = controller(write.value)
+    left = sum(map(is_active, history.objects.controlled("pods", owner)))
+    # The pods that it has deleted already are no reason.
+    pods = _tracked(
+        [entry for entry in history.writes if entry[0].actor != JOBS or entry[0].creates or not is_active(entry[0].old or {})],
+        owner,
+    )
+    return any(
+        job["spec"]["suspend"] or left >= job["spec"]["parallelism"] or _verdicts(job, pods, history.now)
+        for job in history.versions("jobs", owner)
+    )
+
+
+@converged
+def jobs_count_each_pod_once(history: History) -> bool:
+    """A Job has counted each success once. Until its limits decide its end it has counted each failure once, and afterwards it
+    runs nothing."""
+    for job in history.objects.all("jobs"):
+        pods, status = _tracked(history.writes, uid(job)), job["status"]
+        uncounted = {end: len(items(status, "uncountedTerminatedPods", end)) for end in ("succeeded", "failed")}
+        if status.get("succeeded", 0) + uncounted["succeeded"] != len(_in_phase(pods, "Succeeded")):
+            return False
+        present = history.objects.controlled("pods", uid(job))
+        if has(job, "FailureTarget") or has(job, "SuccessCriteriaMet"):
+            if any(map(is_active, present)) or (_is_finished(job) and not all(map(has_ended, present))):
+                return False
+            continue
+        # With a limit for each index, a failure is counted when its successor exists.
+        failed = [pod for pod in _failures(job, pods) if _action(job, pod) != "Ignore"]
+        waiting = [pod for pod in failed if TRACKING in finalizers(pod)]
+        is_counted = len(failed) - len(waiting) <= status.get("failed", 0) + uncounted["failed"] <= len(failed)
+        if not is_counted or "Failed" in _verdicts(job, pods, history.now):
+            return False
+    return True
 
 
 @converged
@@ -161,7 +221,9 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
     if write.actor != "ttl-after-finished-controller" or not write.deletes:
         return None
     jobs = [job for state in history.fresh if (job := state.with_uid("jobs", uid(write.value))) and _is_finished(job)]
-    ends = [(condition(job, "Complete") or condition(job, "Failed"), job["spec"]["ttlSecondsAfterFinished"]) for job in jobs]
+    ends = [
+        (condition(job, "Complete") or condition(job, "Failed"), job["spec"].get("ttlSecondsAfterFinished", inf)) for job in jobs
+    ]
     return any(seconds(end["lastTransitionTime"]) + lifetime_s <= history.now for end, lifetime_s in ends)
 
 
@@ -196,3 +258,13 @@ def running_jobs_stay(write: Write, history: History) -> bool | None:
     )
     left = [job for job in history.objects.controlled("jobs", controller(write.value)) if has(job, end)]
     return bool(len(left) >= specs[-1][limit]) and all(name(job) > name(write.value) for job in left)
+
+
+@converged
+def cron_jobs_know_their_jobs(history: History) -> bool:
+    """The status of a CronJob lists exactly those of its Jobs that have not ended."""
+    return all(
+        {uid(job) for job in history.objects.controlled("jobs", uid(found)) if not _is_finished(job)}
+        == {active["uid"] for active in items(found, "status", "active")}
+        for found in history.objects.all("cronjobs")
+    )

@@ -33,7 +33,10 @@ STARTUP_S, SECONDARY_PERIOD_S, UNHEALTHY = 60, 100, 0.55
 """Those of --node-startup-grace-period, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
 LARGE, ENDED_MAX = 4, 2
 """What scripts choose as --large-cluster-size-threshold and --terminated-pod-gc-threshold."""
+PODS_CIDR, RANGES = "10.0.0.0/22", 4
+"""What scripts choose as --cluster-cidr, and the number of nodes for which that suffices."""
 COLLECTOR = "pod-garbage-collector"
+OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 
 
 def _ready(node: Object | None) -> str:
@@ -53,13 +56,14 @@ def _since(history: History, is_so: Callable[[Objects], bool]) -> float:
 
 @on("nodes")
 def only_silent_nodes_are_unknown(write: Write, history: History) -> bool | None:
-    """A node is declared unreachable only if it has not renewed its Lease for the grace period. A new one has longer."""
+    """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer."""
     if write.actor != NODES or _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
         return None
     lease = history.objects.get("leases", name(write.value), "kube-node-lease")
-    if lease is None:
+    signs = [time for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), at(lease, "spec", "renewTime")) if time]
+    if not signs:
         return history.now - seconds(write.value["metadata"]["creationTimestamp"]) > STARTUP_S
-    return history.now - seconds(lease["spec"]["renewTime"]) > GRACE_S
+    return history.now - max(map(seconds, signs)) > GRACE_S
 
 
 @on("nodes")
@@ -105,6 +109,14 @@ def taints_follow_readiness(history: History) -> bool:
 
 
 @on("pods")
+def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> bool | None:
+    """The node controller marks a pod as not ready only if its node is not ready."""
+    if write.actor != NODES or not has(write.old, "Ready") or has(write.new, "Ready"):
+        return None
+    return any(_ready(state.get("nodes", node_of(write.old))) != "True" for state in history.recent)
+
+
+@on("pods")
 def evicted_for_a_taint(write: Write, history: History) -> bool | None:
     """A pod is evicted, with its grace period, only for a NoExecute taint of its node that it does not tolerate any longer."""
     if write.actor != NODES or not write.deletes:
@@ -143,7 +155,10 @@ def only_stranded_pods_are_collected(write: Write, history: History) -> bool | N
     node = node_of(write.old)
     if is_deleted(write.old):
         versions = [state.get("nodes", node) for state in history.recent]
-        return not node or any(_ready(found) != "True" and taints(found, "NoExecute") for found in versions)
+        return not node or any(
+            _ready(found) != "True" and OUT_OF_SERVICE in [taint["key"] for taint in taints(found, "NoExecute")]
+            for found in versions
+        )
     is_gone = any(state.get("nodes", node) is None for state in history.fresh)
     return bool(node) and is_gone and _since(history, lambda state: state.get("nodes", node) is None) >= QUARANTINE_S
 
@@ -153,3 +168,33 @@ def ranges_are_disjoint(write: Write, history: History) -> bool | None:
     """No two nodes have overlapping ranges of pod addresses."""
     ranges = [ip_network(cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")]
     return not any(one.overlaps(other) for one, other in combinations(ranges, 2)) if write.actor == NODES else None
+
+
+@converged
+def nodes_get_ranges(history: History) -> bool:
+    """Nodes lack a range of pod addresses only if the cluster has none left."""
+    nodes = history.objects.all("nodes")
+    ranges = [ip_network(cidr) for node in nodes for cidr in items(node, "spec", "podCIDRs")]
+    return len(ranges) == min(len(nodes), RANGES) and all(found.overlaps(ip_network(PODS_CIDR)) for found in ranges)
+
+
+@converged
+def taints_follow_conditions(history: History) -> bool:
+    """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other."""
+    problems = {
+        "DiskPressure": "disk-pressure",
+        "MemoryPressure": "memory-pressure",
+        "PIDPressure": "pid-pressure",
+        "NetworkUnavailable": "network-unavailable",
+    }
+    for node in history.objects.all("nodes"):
+        reasons = {key: has(node, type_) for type_, key in problems.items()}
+        reasons |= {
+            "not-ready": _ready(node) == "False",
+            "unreachable": _ready(node) == "Unknown",
+            "unschedulable": bool(node["spec"].get("unschedulable")),
+        }
+        present = {taint["key"] for taint in taints(node, "NoSchedule")}
+        if any((f"node.kubernetes.io/{key}" in present) != is_so for key, is_so in reasons.items()):
+            return False
+    return True

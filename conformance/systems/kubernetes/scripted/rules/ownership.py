@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     Object,
+    claims,
     controller,
     finalizers,
     is_deleted,
@@ -16,12 +17,11 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import FOREIGN
 
 COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
-KINDS = "configmaps", "secrets"
+KINDS = "configmaps", "secrets", "gadgets"
 FOREGROUND = "foregroundDeletion"
-FOREIGN = "example.com/"
-"""The beginning of finalizers and API groups that no controller knows."""
 
 
 def _owner(objects: Objects, reference: Object) -> Object | None:
@@ -73,11 +73,37 @@ def owners_wait_for_dependents(write: Write, history: History) -> bool | None:
     return removed <= {"orphan", FOREGROUND} and not (waited_for if "orphan" in removed else has_blocker)
 
 
+@on(*KINDS)
+def deletions_propagate(write: Write, history: History) -> bool | None:
+    """The garbage collector keeps the finalizers of what it deletes. If an owner waits for an object, that in turn waits for its
+    dependents, and only one that is part of a circle stops blocking its owners."""
+    if write.actor != COLLECTOR or write.old is None:
+        return None
+    dependents = [
+        value
+        for state in history.recent
+        for kind in KINDS
+        for value in state.all(kind)
+        if uid(value) in _references(state, write.old)
+    ]
+    if not write.deletes:
+        blocking = {reference["uid"] for reference in owners(write.old) if reference.get("blockOwnerDeletion")}
+        unblocks = any(reference["uid"] in blocking and not reference["blockOwnerDeletion"] for reference in owners(write.new))
+        return any(FOREGROUND in finalizers(value) for value in dependents) if unblocks else None
+    is_waited_for = any(_owner(history.before, reference) for reference in owners(write.old))
+    if is_waited_for and _references(history.recent[0], write.old).keys() & _references(history.objects, write.old):
+        return FOREGROUND in finalizers(write.new)
+    return is_waited_for or {*finalizers(write.old)} <= {*finalizers(write.new)}
+
+
 @converged
 def garbage_is_collected(history: History) -> bool:
-    """No object names a deleted owner, or waits for the garbage collector."""
+    """No object names a deleted owner, or waits for the garbage collector although no dependent blocks it."""
     values = [value for kind in KINDS for value in history.objects.all(kind)]
-    waits = any(is_deleted(value) and {"orphan", FOREGROUND} & {*finalizers(value)} for value in values)
+    blocked = {reference["uid"] for value in values for reference in owners(value) if reference.get("blockOwnerDeletion")}
+    waits = any(
+        _is_leaving(value, "orphan") or (_is_leaving(value, FOREGROUND) and uid(value) not in blocked) for value in values
+    )
     return not waits and all(
         _owner(history.objects, reference) for value in values if not is_deleted(value) for reference in owners(value)
     )
@@ -150,3 +176,13 @@ def roles_aggregate_what_they_select(history: History) -> bool:
         }:
             return False
     return True
+
+
+@converged
+def ephemeral_claims_go_with_their_pod(history: History) -> bool:
+    """A claim that was made for an ephemeral volume is controlled by the pod that has the volume."""
+    made = [write.value for write, _ in history.writes if write.actor == "ephemeral-volume-controller"]
+    pods = [history.objects.with_uid("pods", controller(claim)) for claim in made]
+    return all(
+        pod is not None and not is_deleted(pod) and name(claim) in claims(pod) for claim, pod in zip(made, pods, strict=True)
+    )

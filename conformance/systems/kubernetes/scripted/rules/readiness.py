@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     labels,
     name,
     namespace,
+    owners,
     pods_of,
     selects,
     uid,
@@ -26,9 +27,10 @@ def covered(objects: Objects, budget: Object) -> list[Object]:
 
 
 def _workload(objects: Objects, pod: Object) -> Object | None:
-    """Return the Deployment of a pod, or its ReplicaSet if that belongs to none."""
-    replica_set = objects.with_uid("replicasets", controller(pod))
-    return objects.with_uid("deployments", controller(replica_set)) if controller(replica_set) else replica_set
+    """Return the workload of a pod: the Deployment of its ReplicaSet if there is one."""
+    (kind,) = [owner["kind"] for owner in owners(pod) if owner.get("controller")]
+    found = objects.with_uid(f"{kind.lower()}s", controller(pod))
+    return objects.with_uid("deployments", controller(found)) if controller(found) else found
 
 
 def needed(objects: Objects, budget: Object) -> float:

@@ -115,6 +115,27 @@ def enough_stay_available(write: Write, history: History) -> bool | None:
     return sum(is_available(pod, versions[0], history.now) for pod in _pods(history.objects, owner)) >= least
 
 
+@on("replicasets")
+def old_pods_go_when_spare(write: Write, history: History) -> bool | None:
+    """Unless it is scaled, a Deployment shrinks only ReplicaSets of old templates, and takes available pods from them only if
+    replicas - maxUnavailable others stay."""
+    if write.actor != "deployment-controller" or size(write.new) >= size(write.old):
+        return None
+    deployment, objects = history.versions("deployments", controller(write.value))[-1], history.objects
+    replica_sets = objects.controlled("replicasets", uid(deployment))
+    annotations = [found["metadata"]["annotations"] for found in history.recent[0].all("replicasets") if size(found)]
+    if any(int(its["deployment.kubernetes.io/desired-replicas"]) != deployment["spec"]["replicas"] for its in annotations):
+        return None
+
+    def available(replica_set: Object) -> int:
+        return sum(is_available(pod, replica_set, history.now) for pod in objects.controlled("pods", uid(replica_set)))
+
+    staying = sum(min(size(found), available(found)) for found in replica_sets)
+    is_old = image(write.value["spec"]["template"]) != image(deployment["spec"]["template"])
+    is_spare = available(write.value) <= size(write.new) or staying >= limits(deployment)[0]
+    return is_spare and (is_old or size(write.new) >= deployment["spec"]["replicas"])
+
+
 @on("pods")
 def recreated_after_the_end(write: Write, history: History) -> bool | None:
     """With the strategy Recreate, a pod is created only when all pods of other templates have terminated."""

@@ -11,11 +11,12 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     items,
     labels,
     name,
+    namespace,
     node_of,
     selects,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write, on
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write, converged, on
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ZONE
 from kubeproof.impl.cloud.provisioner import DRIVER
 
@@ -40,6 +41,8 @@ def satisfies(volume: Object, claim: Object) -> bool:
         amount(offered["capacity"]["storage"]) >= amount(wanted["resources"]["requests"]["storage"])
         and {*wanted["accessModes"]} <= {*offered["accessModes"]}
         and offered["volumeMode"] == wanted["volumeMode"]
+        and offered.get("volumeAttributesClassName") == wanted.get("volumeAttributesClassName")
+        and at(offered, "claimRef", "namespace") in (None, namespace(claim))
         and offered.get("storageClassName", "") == wanted.get("storageClassName", "")
         and (is_named or selects(wanted.get("selector", {}), labels(volume)))
         and at(offered, "claimRef", "name") in (None, name(claim))
@@ -61,7 +64,9 @@ def volumes_keep_their_claim(write: Write, history: History) -> bool | None:
 def claims_get_their_own_volume(write: Write, history: History) -> bool | None:
     """A claim is bound only to a volume that names it."""
     volume = bound_volume(write.new)
-    return claimant(history.objects.get(VOLUMES, volume)) == uid(write.value) if volume and not bound_volume(write.old) else None
+    if write.creates or not volume or bound_volume(write.old):
+        return None
+    return claimant(history.objects.get(VOLUMES, volume)) == uid(write.value)
 
 
 @on(VOLUMES)
@@ -72,7 +77,9 @@ def data_is_retained(write: Write, history: History) -> bool | None:
         return None
     may_delete = write.actor == "user" or write.value["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
     claim = history.objects.with_uid(CLAIMS, claimant(write.value))
-    return bound_volume(claim) != name(write.value) and (may_delete or not write.deletes)
+    is_claimed = claim is not None and at(claim, "spec", "volumeName") in (None, name(write.value))
+    is_bound = bound_volume(claim) == name(write.value)
+    return not (is_claimed if write.new else is_bound) and (may_delete or not write.deletes)
 
 
 @on(CLAIMS)
@@ -81,6 +88,21 @@ def claims_in_use_stay(write: Write, history: History) -> bool | None:
     if write.new is not None:
         return None
     return any(all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh)
+
+
+@converged
+def bindings_are_mutual(history: History) -> bool:
+    """A claim is Bound only while its volume names it. If its class waits for a pod, it has no volume that it did not ask for."""
+    objects = history.objects
+    for claim in (found for found in objects.all(CLAIMS) if found["status"]["phase"] == "Bound"):
+        volume = objects.get(VOLUMES, claim["spec"]["volumeName"])
+        waits = (
+            at(objects.get("storageclasses", claim["spec"]["storageClassName"]), "volumeBindingMode") == "WaitForFirstConsumer"
+        )
+        is_chosen = all(at(value, "metadata", "annotations", "pv.kubernetes.io/bound-by-controller") for value in (claim, volume))
+        if claimant(volume) != uid(claim) or (waits and is_chosen):
+            return False
+    return True
 
 
 @on(VOLUMES)
@@ -110,3 +132,14 @@ def disks_are_changed_safely(write: Write, history: History) -> bool | None:
     old, new = (amount(value["spec"]["capacity"]["storage"]) for value in (write.old, write.value))
     attached = [at(found, "spec", "source", "persistentVolumeName") for found in history.objects.all("volumeattachments")]
     return write.old["spec"]["csi"]["driver"] == DRIVER and new >= old and not (write.deletes and name(write.old) in attached)
+
+
+@on(CLAIMS)
+def claims_have_their_capacity(write: Write, history: History) -> bool | None:
+    """A claim shows no more capacity than its volume has."""
+    volume = history.objects.get(VOLUMES, bound_volume(write.new))
+    return (
+        amount(at(write.new, "status", "capacity", "storage")) <= amount(volume["spec"]["capacity"]["storage"])
+        if volume
+        else None
+    )

@@ -15,10 +15,11 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import (
     restrictions,
     scheduler,
     volumes,
+    workload_walks,
 )
 
 MODULES = (
-    *(api, restrictions, replica_sets, autoscalers, deployments, identities, jobs),
+    *(api, restrictions, replica_sets, autoscalers, deployments, identities, jobs, workload_walks),
     *(readiness, ownership, nodes, kubelets, volumes, cloud, scheduler),
 )
 SCRIPTS = {script.__name__.replace("_", "-"): script for module in MODULES for script in module.SCRIPTS}

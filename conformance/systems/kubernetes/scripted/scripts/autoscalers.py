@@ -3,20 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
+from random import Random
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.history import History
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    WEB,
     container,
     nth_pod,
+    pod,
     report,
     scale,
     template,
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import autoscalers
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Name, Script, Send, Wait, create, patch, together
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Decide,
+    Name,
+    Script,
+    Send,
+    Wait,
+    create,
+    delete,
+    patch,
+    together,
+)
 from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, Resource
 from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import Bugs
@@ -105,4 +121,30 @@ def autoscaling_by_pods() -> Script:
     return _script(4, [_average("Pods", "requests")], *actions)
 
 
-SCRIPTS = autoscaling, autoscaling_policies, autoscaling_by_pods
+def autoscaling_walk() -> Script:
+    """Six pods use more or less than they should. Some report nothing, are not ready, are pending, have failed or terminate."""
+    names, containers = "abcdef", [container(cpu="60m"), container(name="helper", cpu="40m")]
+
+    def loads(seed: int, _history: History) -> Send:
+        random = Random(seed)
+        level = random.choice((10, 20, 40, 50, 60, 70, 90))
+        usages = [random.choice((f"cpu={level}m", f"cpu={level}m", f"cpu={level + 10}m", "")) for _ in names]
+        state = random.choice((("True", "Running"), ("False", "Running"), ("False", "Pending")))
+        changes = [_load(usage, PODS, name) for name, usage in zip(names, usages, strict=True)]
+        return together(scale(REPLICA_SETS, len(names)), *changes, report("a", *state))
+
+    setup = [ACCOUNT, workload(REPLICA_SETS, replicas=len(names))]
+    for name in (*names, "failed", "leaving", "other"):
+        setup += [
+            pod(name, {} if name == "other" else WEB, containers=containers, nodeName="a"),
+            report(name),
+            _load("cpu=50m" if name in names else "cpu=900m", PODS, name),
+        ]
+    metric = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}}
+    setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _autoscaler(maxReplicas=20, metrics=[metric])]
+    setup += [_behavior(direction, 0, "Max", ("Pods", 20, 1)) for direction in ("scaleUp", "scaleDown")]
+    actions = [action for seed in range(24) for action in (Decide(partial(loads, seed)), Wait(autoscalers.PERIOD_S))]
+    return Script(RULES[:2], setup, actions, [autoscaler(OPTIONS)])
+
+
+SCRIPTS = autoscaling, autoscaling_policies, autoscaling_by_pods, autoscaling_walk

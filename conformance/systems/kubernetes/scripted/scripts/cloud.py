@@ -7,10 +7,26 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import at
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, claim, node, pod, remove, uses, volume
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    BYSTANDER,
+    HOLD,
+    ZONE,
+    claim,
+    claim_spec,
+    namespace,
+    node,
+    pod,
+    remove,
+    report,
+    uses,
+    volume,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.rules import cloud, placement
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import (
     claims_get_their_own_volume,
+    claims_have_their_capacity,
     data_is_retained,
     disks_are_changed_safely,
     disks_suit_their_claim,
@@ -18,6 +34,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import (
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
     Converge,
+    Delay,
+    Fail,
     Script,
     Send,
     Wait,
@@ -31,7 +49,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import 
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import CONTROLLERS
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES, STORAGE_CLASSES
 from kubeproof.impl.cloud import node_lifecycle, services, volumes
+from kubeproof.impl.cloud import nodes as node_controller
 from kubeproof.impl.cloud import routes as route_controller
+from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
 from kubeproof.impl.cloud.resources import Disk, Instance, Route
 
@@ -43,18 +63,23 @@ def _cloud_has(sentence: str, **resources: object) -> Change:
     return Change(sentence, apply)
 
 
+def _cloud_refuses(*calls: str, slow_s: float = 0) -> Change:
+    sentence = f"the cloud refuses {', '.join(calls) or 'nothing'}, and takes {slow_s:g} s for a change"
+    return Change(sentence, lambda history: history.cloud.set(history.now, Behaviour(frozenset(calls), slow_s)))
+
+
+def _service(name: str, metadata: dict[str, Any] | None = None, **spec: Any) -> Send:
+    return create(SERVICES, name, metadata=metadata or {}, spec={"type": "LoadBalancer", "ports": [{"port": 80}]} | spec)
+
+
 def _ready(name: str, status: str) -> Send:
     return patch(NODES, name, status={"conditions": [{"type": "Ready", "status": status}]})
 
 
 def balancers() -> Script:
     """One Service is deleted while its load balancer is being created. Another gets a node, and then changes its type."""
-
-    def service(name: str) -> Send:
-        return create(SERVICES, name, spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
-
     plain = patch(SERVICES, "web", spec={"type": "ClusterIP"})
-    actions = service("brief"), racing(delete(SERVICES, "brief")), service("web"), node("b"), Converge(6), plain, Converge(6)
+    actions = _service("brief"), racing(delete(SERVICES, "brief")), _service("web"), node("b"), Converge(6), plain, Converge(6)
     rules = cloud.balancers_have_a_service, cloud.services_have_their_balancer
     return Script(rules, [node("a")], actions, cloud_controllers=lambda its: [services.controller(its)])
 
@@ -74,7 +99,7 @@ def routes() -> Script:
 def instances() -> Script:
     """Nodes are not ready, whose instances run, are shut down, are new, or are gone. One of the last is replaced."""
     found = Instance("running", "demo://running"), Instance("stopped", "demo://stopped", is_shut_down=True)
-    new = node("new", taints=[{"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}])
+    new = node("new", taints=[cloud.UNINITIALIZED])
     names = "running", "stopped", "gone", "ready"
     setup = (
         _cloud_has("the cloud has two instances", instances=found),
@@ -126,6 +151,10 @@ def provisioning() -> Script:
     def disk_of(name: str) -> Callable[[Objects], str]:
         return lambda objects: at(objects.get("persistentvolumeclaims", name), "spec", "volumeName") or "absent"
 
+    def former_disk(objects: Objects) -> str:
+        disks = objects.all("persistentvolumes")
+        return next((disk["metadata"]["name"] for disk in disks if at(disk, "spec", "claimRef", "name") == "saved"), "absent")
+
     second = [{"matchLabelExpressions": [{"key": ZONE, "values": ["two"]}]}]
     setup = [
         *(ACCOUNT, node("a", {ZONE: "one"}), node("b", {ZONE: "two"}), class_("other", "example.com/disk")),
@@ -143,6 +172,7 @@ def provisioning() -> Script:
         "kept": "kept",
         "brief": "brief",
         "attached": "brief",
+        "saved": "brief",
         "waiting": "other",
     }
     attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": disk_of("attached")}}
@@ -157,9 +187,14 @@ def provisioning() -> Script:
         ),
         patch(PERSISTENT_VOLUMES, disk_of("kept"), spec={"capacity": {"storage": "9Gi"}}),
         together(grow("kept", "3Gi"), grow("brief", "3Gi"), grow("foreign", "3Gi")),
-        *(together(*(delete(PERSISTENT_VOLUME_CLAIMS, name) for name in ("kept", "brief", "attached", "foreign"))), Converge(1)),
+        Fail("DELETE", "persistentvolumes"),
+        together(*(delete(PERSISTENT_VOLUME_CLAIMS, name) for name in ("kept", "brief", "attached", "foreign", "saved"))),
+        *(Delay(["persistentvolumes"]), patch(PERSISTENT_VOLUMES, former_disk, spec={"persistentVolumeReclaimPolicy": "Retain"})),
+        *(Fail(), Wait(5), Converge(5)),
     ]
     rules = (
+        *CONDUCT,
+        claims_have_their_capacity,
         claims_get_their_own_volume,
         disks_suit_their_claim,
         disks_are_changed_safely,
@@ -169,4 +204,134 @@ def provisioning() -> Script:
     return Script(rules, setup, actions, CONTROLLERS, provisioner, CORRECT)
 
 
-SCRIPTS = balancers, routes, instances, disks, provisioning
+def refused_balancers() -> Script:
+    """Load balancers are created and deleted while the cloud is slow or refuses, and while Services are observed late."""
+    nodes = [node(name, {cloud.EXCLUDED: value}) for name, value in (("a", "false"), ("b", ""), ("c", "true"))]
+    setup = (
+        *nodes,
+        _service("foreign", BYSTANDER, loadBalancerClass="example.com/balancer"),
+        _service("plain", BYSTANDER, type="NodePort"),
+    )
+    recovers = _cloud_refuses(), Converge(60)
+    actions = [
+        *(Fail("PATCH", "services/status"), _service("gone"), Delay(["services"]), delete(SERVICES, "gone"), Fail(), Wait(6)),
+        *(Converge(60), _cloud_refuses(slow_s=10), _service("brief"), delete(SERVICES, "brief"), Wait(15), Wait(15), *recovers),
+        *(_service("web", HOLD), _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"), node("d"), *recovers),
+        *(_cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), _cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
+        *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
+    ]
+    rules = *CONDUCT, cloud.balancers_have_a_service, cloud.services_have_their_balancer
+    return Script(rules, setup, actions, cloud_controllers=lambda its: [services.controller(its)])
+
+
+def refused_routes() -> Script:
+    """Routes are refused or slow, nodes cannot be read or are observed late, and a node returns without its range."""
+    found = Route("10.0.2.0/24", "b", "old"), Route("10.0.9.0/24", "plain", "old"), Route("192.168.0.0/24", "gateway", "foreign")
+    actions = [
+        *(
+            _cloud_refuses("CreateRoute"),
+            node("a", podCIDR="10.0.1.0/24"),
+            Wait(11),
+            _cloud_refuses(slow_s=15),
+            Wait(11),
+            Wait(10),
+        ),
+        *(
+            _cloud_refuses(),
+            node("plain"),
+            Converge(10),
+            Delay(["nodes"]),
+            Fail("GET", "nodes"),
+            node("b", podCIDR="10.0.2.0/24"),
+        ),
+        *(_cloud_has("an administrator replaces all routes", routes=found), Wait(10), Converge(20)),
+        *(
+            _cloud_refuses("ListRoutes"),
+            delete(NODES, "a"),
+            node("c", podCIDR="10.0.1.0/24"),
+            Wait(10),
+            _cloud_refuses(),
+            Converge(20),
+        ),
+    ]
+    rules = *CONDUCT, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
+    return Script(rules, [], actions, cloud_controllers=lambda its: [route_controller.controller(its, 10, "10.0.0.0/16")])
+
+
+def joining_instances() -> Script:
+    """Nodes with a user's taint and label join while the cloud refuses or lacks their instances. Then instances stop and go."""
+    own = {"key": "example.com/dedicated", "effect": "NoSchedule"}
+    running = Instance("a", "demo://a", zone="one", address="10.1.0.1"), Instance("b", "demo://b", zone="two")
+    stopped = running[0]._replace(is_shut_down=True), running[1], Instance("vm", "demo://renamed")
+    joins = [
+        node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, cloud.UNINITIALIZED]) for name in ("a", "b", "early")
+    ]
+    fail = [_ready(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
+    actions = [
+        *(
+            _cloud_has("the cloud has two instances", instances=running),
+            _cloud_refuses("InstanceMetadata"),
+            *joins,
+            _cloud_refuses(),
+            Converge(10),
+        ),
+        *(node("renamed", providerID="demo://renamed"), node("gone", providerID="demo://gone")),
+        *(
+            _cloud_has("an instance stops, and another starts", instances=stopped),
+            _cloud_refuses("InstanceExists"),
+            together(*fail),
+            Wait(5),
+        ),
+        *(_cloud_refuses(), Converge(10), _ready("a", "True"), Converge(10)),
+    ]
+    rules = (
+        *CONDUCT,
+        cloud.nodes_get_the_facts_of_their_instance,
+        cloud.nodes_with_instances_stay,
+        cloud.stopped_instances_have_a_taint,
+    )
+    return Script(
+        rules,
+        [],
+        actions,
+        cloud_controllers=lambda its: [*node_controller.controllers(its, 300), node_lifecycle.controller(its, 5)],
+    )
+
+
+def stranded_disks() -> Script:
+    """Disks of each mode for one node are wanted elsewhere. Their nodes are unreachable, one of them later out of service."""
+    modes = {"once": "ReadWriteOnce", "single": "ReadWriteOncePod", "own-tmp": "ReadWriteOnce", "other/once": "ReadWriteOnce"}
+    setup = [ACCOUNT, namespace("other"), *map(node, "abc")]
+    for name, mode in modes.items():
+        disk = name.replace("/", "-")
+        setup += [volume(disk, mode=mode), claim(name, mode=mode, volumeName=disk)]
+    ephemeral = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
+    setup += [pod("first", nodeName="a", volumes=uses("once")), pod("second", nodeName="b", volumes=uses("single"))]
+
+    def tainted(name: str, key: str) -> Send:
+        return patch(NODES, name, spec={"taints": [{"key": f"node.kubernetes.io/{key}", "effect": "NoExecute"}]})
+
+    actions = [
+        *(
+            pod("own", nodeName="c", volumes=ephemeral),
+            pod("other/db", nodeName="c", volumes=uses("once")),
+            Delay(["volumeattachments"]),
+        ),
+        *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), delete(PODS, "other/db"), report("own", "False")),
+        *(together(*[action for name in "ab" for action in (_ready(name, "Unknown"), tainted(name, "unreachable"))]), Converge()),
+        *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), tainted("b", "out-of-service"), Wait(2)),
+        *(_cloud_refuses(), Converge(340)),
+    ]
+    rules = *CONDUCT, cloud.disks_have_one_node, cloud.disks_in_use_stay_attached, cloud.attached_disks_have_an_attachment
+    return Script(rules, setup, actions, cloud_controllers=volumes.controllers)
+
+
+SCRIPTS = (
+    *(balancers, routes, instances, disks, provisioning),
+    *(
+        refused_balancers,
+        refused_routes,
+        joining_instances,
+        stranded_disks,
+    ),
+)

@@ -2,15 +2,31 @@
 
 from __future__ import annotations
 
+from random import Random
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.scripted import fields
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, nth_pod, remove, report, template
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, BYSTANDER, nth_pod, remove, report, template
 from kubeproof.conformance.systems.kubernetes.scripted.rules import jobs
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, Wait, create, delete, patch, together
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT, workloads_keep_to_their_pods
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Decide,
+    Delay,
+    Fail,
+    Script,
+    Send,
+    Wait,
+    create,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.walks import IS_DELETED, some_pod, status, walk
 from kubeproof.impl.client.requests import CRON_JOBS, JOBS, PODS
 from kubeproof.impl.controllers.cron_job import cron_job as cron_controller
 from kubeproof.impl.controllers.events import with_events
@@ -127,4 +143,102 @@ def cron_job() -> Script:
     return Script(SCHEDULES, [ACCOUNT, create(CRON_JOBS, "web", spec=spec)], actions, controllers, disturbed=("jobs", "cronjobs"))
 
 
-SCRIPTS = job, failing_job, indexed_job, suspended_job, work_queue, job_policies, late_cron_job, cron_job
+def _exit(pod: Object, history: History, random: Random) -> Send:
+    """Let a pod fail with exit codes of two containers. Some of these pods were disrupted."""
+    codes = zip(("app", "helper"), random.choice(((1, 0), (1, 0), (2, 0), (3, 0), (0, 3), (1, 4))), strict=True)
+    ended = [{"name": name, "state": {"terminated": {"exitCode": code}}} for name, code in codes]
+    conditions = [{"type": "DisruptionTarget", "status": random.choice(("True", "False", "False"))}]
+    return status(pod, history, "False", "Failed", containerStatuses=ended, conditions=conditions)
+
+
+def job_walk() -> Script:
+    """Jobs of each mode are narrowed and suspended, while their pods succeed, fail and are deleted, and requests fail."""
+
+    def exits(action: str, code: int, **more: str) -> Object:
+        return {"action": action, "onExitCodes": {"operator": "In", "values": [code], **more}}
+
+    ignored = {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]}
+    indexed: Object = {"completions": 5, "completionMode": "Indexed"}
+    specs: list[Object] = [
+        {"completions": 5, "backoffLimit": 4},
+        indexed | {"podReplacementPolicy": "Failed"},
+        indexed | {"backoffLimitPerIndex": 1, "podFailurePolicy": {"rules": [exits("Ignore", 2), exits("FailIndex", 3)]}},
+        {"backoffLimit": 2, "podFailurePolicy": {"rules": [ignored, exits("FailJob", 3, containerName="app")]}},
+        indexed
+        | {
+            "backoffLimitPerIndex": 1,
+            "successPolicy": {"rules": [{"succeededIndexes": "0,3"}, {"succeededIndexes": "1,2,4", "succeededCount": 3}]},
+        },
+        {"completions": 6, "activeDeadlineSeconds": 90, "podReplacementPolicy": "Failed"},
+    ]
+    succeeds = some_pod(
+        lambda pod, history, _: status(pod, history, "False", "Failed" if fields.is_deleted(pod) else "Succeeded")
+    )
+    changes = *[{"parallelism": count, "suspend": False} for count in (1, 2, 3, 3)], {"suspend": True}
+
+    def changed(history: History, random: Random) -> Send:
+        job = history.objects.get("jobs", "web")
+        return (
+            together()
+            if fields.has(job, "SuccessCriteriaMet") or fields.has(job, "FailureTarget")
+            else patch(JOBS, "web", spec=random.choice(changes))
+        )
+
+    def cleared(history: History) -> Send:
+        return together(*[remove(fields.name(pod)) for pod in history.objects.all("pods")])
+
+    faults = None, Fail("PATCH", "pods"), None, Fail("PUT", "jobs/status"), None, Delay(["jobs"])
+    moves = succeeds, succeeds, some_pod(_exit), some_pod(_exit), IS_DELETED, changed
+    rounds, actions = [*walk(8 * len(specs), moves, faults, pause_s=30)], list[Action]()
+    for number, spec in enumerate(specs):
+        share = len(rounds) // len(specs)
+        actions += [
+            _job(parallelism=3, **spec),
+            *rounds[number * share :][:share],
+            delete(JOBS, "web", propagationPolicy="Background"),
+            Decide(cleared),
+        ]
+    rules = *CONDUCT, workloads_keep_to_their_pods, *COUNTS[:2], jobs.jobs_end_for_a_reason, jobs.decided_jobs_start_nothing
+    return Script([*rules, jobs.running_pods_of_jobs_stay, jobs.jobs_count_each_pod_once], [ACCOUNT], actions, [JOB])
+
+
+def unseen_cron_jobs() -> Script:
+    """A CronJob that forbids concurrency cannot write its status, and observes its Job late. Other Jobs are not its own."""
+    spec = {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "successfulJobsHistoryLimit": 0}
+    spec |= {"jobTemplate": {"spec": {"template": template(restartPolicy="Never")}}}
+    other = create(
+        JOBS, "other", metadata=BYSTANDER, spec={"template": template(restartPolicy="Never"), "managedBy": "example.com/jobs"}
+    )
+    actions = [
+        *(Fail("PUT", "cronjobs/status"), Wait(61), Converge(30), Wait(60), Delay(["jobs"]), SUCCEEDS, Converge(10), SUCCEEDS),
+        *(Converge(1), Delay(["jobs"]), Fail("POST", "jobs"), Wait(20), Converge(20), Fail("GET", "jobs"), Wait(60), Converge(1)),
+    ]
+    rules = *CONDUCT, *SCHEDULES, jobs.cron_jobs_know_their_jobs
+    return Script(
+        rules, [ACCOUNT, other, create(CRON_JOBS, "web", spec=spec)], actions, [cron_controller(OPTIONS.time_zones), JOB]
+    )
+
+
+def expiring_jobs() -> Script:
+    """Just before they expire, Jobs get longer to live or are replaced. The controller observes that late."""
+    names = "longer", "lasting", "replaced", "expired"
+    setup = ACCOUNT, *[_job(name=name, ttlSecondsAfterFinished=10) for name in names], *[SUCCEEDS] * len(names)
+    changes = together(
+        *(
+            patch(JOBS, "longer", spec={"ttlSecondsAfterFinished": 20}),
+            patch(JOBS, "lasting", spec={"ttlSecondsAfterFinished": None}),
+        ),
+        *(delete(JOBS, "replaced", propagationPolicy="Background"), _job(name="replaced", ttlSecondsAfterFinished=0)),
+    )
+    actions = Wait(8), Delay(["jobs"]), changes, Wait(5), Converge(20)
+    return Script([*CONDUCT, jobs.jobs_stay_until_they_expire], setup, actions, [JOB, TTL_AFTER_FINISHED])
+
+
+SCRIPTS = (
+    *(job, failing_job, indexed_job, suspended_job, work_queue, job_policies, late_cron_job, cron_job),
+    *(
+        job_walk,
+        unseen_cron_jobs,
+        expiring_jobs,
+    ),
+)

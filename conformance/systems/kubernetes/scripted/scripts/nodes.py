@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.scripted.history import History
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, node, pod, report
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, node, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.rules import nodes
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
     Converge,
+    Decide,
+    Delay,
+    Fail,
     Script,
     Send,
     Wait,
@@ -17,7 +21,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.walks import one_of, walk
 from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
 from kubeproof.impl.controllers.node_ipam import node_ipam
@@ -157,10 +163,87 @@ def ended_pods() -> Script:
 
 def ranges() -> Script:
     """Nodes join and leave a cluster that has four ranges of pod addresses."""
-    options = OPTIONS._replace(cluster_cidr="10.0.0.0/22")
+    options = OPTIONS._replace(cluster_cidr=nodes.PODS_CIDR)
     joins = [create(NODES, name) for name in "edcba"]
-    actions = together(*joins[1:3]), racing(joins[3]), joins[4], delete(NODES, "d"), create(NODES, "f")
-    return Script([nodes.ranges_are_disjoint], joins[:1], actions, [node_ipam(options, Bugs())])
+    actions = together(*joins[1:3]), racing(joins[3]), joins[4], delete(NODES, "d"), create(NODES, "f"), Converge(5)
+    return Script([nodes.ranges_are_disjoint, nodes.nodes_get_ranges], joins[:1], actions, [node_ipam(options, Bugs())])
 
 
-SCRIPTS = silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones
+def condition_walk() -> Script:
+    """A node gets and loses problems, is cordoned, and gets a user's taint, while the controller observes that late."""
+    types = "Ready", "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"
+    reports = [[{"type": type_, "status": status}] for type_ in types for status in ("True", "Unknown", "False")]
+    cordons = one_of(*[patch(NODES, "a", spec={"unschedulable": value}) for value in (True, False)])
+    own = one_of(*[patch(NODES, "a", spec={"taints": [{"key": f"example.com/{key}", "effect": "NoSchedule"}]}) for key in "xy"])
+    actions = [action for some in reports for action in (patch(NODES, "a", status={"conditions": some}), Converge())]
+    actions += walk(
+        10,
+        (cordons, own, one_of(*[patch(NODES, "a", status={"conditions": some}) for some in reports])),
+        (None, Delay(["nodes"])),
+    )
+    return Script([*CONDUCT, nodes.taints_follow_conditions], [node("a")], actions, [NODE_CONDITIONS])
+
+
+def unseen_nodes() -> Script:
+    """The controllers observe late that a taint is gone, that nodes exist, and that a pod is replaced. Reads fail meanwhile."""
+
+    def tolerant(name: str, **toleration: object) -> Send:
+        return pod(name, nodeName="a", tolerations=[{"key": "x", "operator": "Exists", "effect": "NoExecute"} | toleration])
+
+    def tainted(name: str, *keys: str) -> Send:
+        return patch(NODES, name, spec={"taints": [{"key": key, "effect": "NoExecute"} for key in keys]})
+
+    setup = [ACCOUNT, node("a"), tolerant("patient", tolerationSeconds=20), tolerant("replaced", tolerationSeconds=10)]
+    setup += [
+        tolerant("other-key", key="y"),
+        tolerant("other-effect", effect="NoSchedule"),
+        tolerant("all", key=None, effect=None),
+    ]
+    setup += [node("silent"), pod("leaving", nodeName="silent"), delete(PODS, "leaving")]
+    silent = patch(NODES, "silent", status={"conditions": [{"type": "Ready", "status": "Unknown"}]})
+    actions = [
+        *(silent, tainted("silent", "node.kubernetes.io/unreachable"), tainted("a", "x"), Converge(1)),
+        *(Delay(["pods"]), remove("replaced"), tolerant("replaced"), Wait(11), Converge(1)),
+        *(Delay(["nodes"]), tainted("a"), node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
+        *(Fail("GET", "nodes"), Wait(25), Converge(30)),
+    ]
+    rules = *CONDUCT, nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, nodes.only_stranded_pods_are_collected
+    return Script(rules, setup, actions, [taint_eviction(Bugs()), pod_garbage_collector(OPTIONS)])
+
+
+def reporting_nodes() -> Script:
+    """Nodes report without Leases. Two fail, of which one recovers while it waits for its taint, and one falls silent."""
+
+    def beat(**ready: str) -> Decide:
+        def reports(history: History) -> Send:
+            time = {"type": "Ready", "lastHeartbeatTime": timestamp(history.now)}
+            return together(
+                *[patch(NODES, name, status={"conditions": [time | {"status": status}]}) for name, status in ready.items()]
+            )
+
+        return Decide(reports)
+
+    up = dict.fromkeys("abc", "True")
+    actions = [
+        *(beat(**up, d="True"), Wait(41), beat(**up | {"a": "False", "b": "False"}), Wait(11), beat(**up | {"a": "False"})),
+        *(Wait(35), beat(**up), Converge(20)),
+    ]
+    rules = (
+        *CONDUCT,
+        nodes.only_silent_nodes_are_unknown,
+        nodes.evictions_are_slow,
+        nodes.taints_follow_readiness,
+        nodes.only_pods_of_failed_nodes_are_unready,
+    )
+    setup = ACCOUNT, *[action for name in "abcd" for action in (node(name), pod(name, nodeName=name), report(name))]
+    return Script(rules, setup, actions, [node_lifecycle(OPTIONS, Bugs()), NODE_CONDITIONS])
+
+
+SCRIPTS = (
+    *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
+    *(
+        condition_walk,
+        unseen_nodes,
+        reporting_nodes,
+    ),
+)

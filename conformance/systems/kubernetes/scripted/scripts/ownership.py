@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from random import Random
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import Rule
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.scripted.fields import name as name_of
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    BYSTANDER,
     CLUSTER_ROLES,
     HOLD,
     WEB,
+    claim_spec,
+    namespace,
     new_image,
     node,
     nth_pod,
@@ -21,9 +26,12 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,
+    Delay,
+    Fail,
     Script,
     Send,
     Wait,
@@ -34,22 +42,29 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.walks import walk
+from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     CRON_JOBS,
     DAEMON_SETS,
+    DEFINITIONS,
     DEPLOYMENTS,
     JOBS,
     NAMESPACES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
     REPLICA_SETS,
     SECRETS,
     SERVICE_ACCOUNTS,
     STATEFUL_SETS,
+    Resource,
 )
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.namespace import namespace as namespace_controller
@@ -70,7 +85,7 @@ def _owners(*secrets: str, blocks: bool = False) -> Object:
 
 def _collecting(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
     collector = garbage_collector(Bugs())
-    watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS)])
+    watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS, DEFINITIONS)])
     return Script(rules, setup, [*actions, Converge(1)], [collector._replace(watches=watches)])
 
 
@@ -187,4 +202,111 @@ def accounts() -> Script:
     return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), ROLE_AGGREGATION])
 
 
-SCRIPTS = two_owners, propagation, strange_owners, deleted_workloads, reused_namespace, namespaces, accounts
+def collector_walk() -> Script:
+    """Objects get owners and finalizers, and are deleted in each way and created again, while watches lag and requests fail."""
+    gadgets = Resource("/apis/example.org/v1", "gadgets")
+    resources = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS, "Gadget": gadgets}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    spec = {
+        "group": "example.org",
+        "scope": "Namespaced",
+        "names": {"plural": "gadgets", "kind": "Gadget"},
+        "versions": [version],
+    }
+    established = {"acceptedNames": spec["names"], "conditions": [{"type": "Established", "status": "True"}]}
+
+    def present(history: History) -> list[Object]:
+        return [value for resource in resources.values() for value in history.objects.all(resource.plural)]
+
+    def references(history: History, random: Random) -> Object:
+        chosen = random.sample(present(history), min(len(present(history)), random.choice((0, 1, 1, 1, 2, 2))))
+        found = [{"apiVersion": it["apiVersion"], "kind": it["kind"], "name": name_of(it), "uid": uid(it)} for it in chosen]
+        return {"ownerReferences": [one | {"blockOwnerDeletion": random.random() < 0.7} for one in found]}
+
+    def created(history: History, random: Random) -> Send:
+        kind, held = random.choice([*resources]), random.choice(({}, {}, {}, HOLD, HOLD, {"finalizers": ["orphan"]}))
+        type_ = {"apiVersion": "example.org/v1", "kind": kind} if kind == "Gadget" else {}
+        free = [name for name in "abcd" if not history.objects.get(resources[kind].plural, name)]
+        return create(resources[kind], random.choice(free or ["a"]), metadata=references(history, random) | held, **type_)
+
+    def changed(history: History, random: Random) -> Send:
+        if not present(history):
+            return together()
+        value = random.choice(present(history))
+        resource, its_name = resources[value["kind"]], name_of(value)
+        deletions = [
+            delete(resource, its_name, propagationPolicy=policy)
+            for policy in ("Background", "Foreground", "Foreground", "Orphan")
+        ]
+        if "deletionTimestamp" in value["metadata"]:
+            left = [one for one in value["metadata"]["finalizers"] if one not in HOLD["finalizers"]]
+            return patch(resource, its_name, metadata={"finalizers": left})
+        return random.choice([*deletions, *[patch(resource, its_name, metadata=references(history, random))] * 2])
+
+    faults = (
+        None,
+        Delay(["secrets"]),
+        None,
+        Delay(["configmaps"], EXPIRE),
+        None,
+        Delay(["gadgets"]),
+        Fail("PATCH", "secrets"),
+        Fail("GET", "secrets"),
+    )
+    setup = create(DEFINITIONS, "gadgets.example.org", spec=spec), patch(DEFINITIONS, "gadgets.example.org", status=established)
+    rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
+    return _collecting(rules, setup, *walk(100, (created, created, changed, changed, changed), faults))
+
+
+def lingering_namespace() -> Script:
+    """A pod outstays its grace period in a deleted namespace. Then lists, deletions and discovery fail for a while."""
+    setup = [namespace("old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/secret"), create(CONFIG_MAPS, "old/map")]
+    setup += [workload(DEPLOYMENTS, "old/web"), create(SECRETS, "secret", metadata=BYSTANDER)]
+    actions = [
+        *(delete(NAMESPACES, "old"), Wait(60), Fail("GET", ""), remove("old/slow"), Wait(30)),
+        *(Fail("GET", "configmaps"), Wait(60), Fail("DELETE", "secrets"), Wait(120), Converge(1000)),
+    ]
+    rules = *CONDUCT, ownership.only_deleted_namespaces_are_emptied, ownership.namespaces_end_empty
+    return Script(rules, setup, actions, [namespace_controller(Bugs())])
+
+
+def lookalikes() -> Script:
+    """Secrets and a claim resemble tokens and the claim of an ephemeral volume. A token's account is observed late."""
+    volumes = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
+
+    def secret(name: str, type_: str, **annotations: str) -> Send:
+        return create(
+            SECRETS, name, metadata={"annotations": {"kubernetes.io/service-account.name": "bot"} | annotations}, type=type_
+        )
+
+    token = "kubernetes.io/service-account-token"
+    setup = ACCOUNT, namespace("other"), create(PERSISTENT_VOLUME_CLAIMS, "taken-tmp", metadata=BYSTANDER, spec=claim_spec())
+    actions = [
+        *(secret("plain", "Opaque", **BYSTANDER["annotations"]), pod("taken", volumes=volumes), pod("own", volumes=volumes)),
+        together(pod("leaving", volumes=volumes, nodeName="a"), delete(PODS, "leaving")),
+        *(
+            Delay(["serviceaccounts"]),
+            Fail("GET", "serviceaccounts"),
+            create(SERVICE_ACCOUNTS, "bot"),
+            secret("token", token),
+            Converge(5),
+        ),
+        *(
+            create(SERVICE_ACCOUNTS, "other/bot"),
+            delete(SERVICE_ACCOUNTS, "other/bot"),
+            delete(SERVICE_ACCOUNTS, "bot"),
+            Converge(5),
+        ),
+    ]
+    rules = *CONDUCT, ownership.tokens_stay, ownership.ephemeral_claims_go_with_their_pod
+    return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), EPHEMERAL_VOLUME])
+
+
+SCRIPTS = (
+    *(two_owners, propagation, strange_owners, deleted_workloads, reused_namespace, namespaces, accounts),
+    *(
+        collector_walk,
+        lingering_namespace,
+        lookalikes,
+    ),
+)

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from random import Random
+
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.history import History
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    BYSTANDER,
     WEB,
     ZONE,
     namespace,
@@ -16,10 +20,14 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import readiness
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Converge,
+    Delay,
+    Fail,
     Script,
     Send,
+    Wait,
     create,
     delete,
     patch,
@@ -27,7 +35,19 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
-from kubeproof.impl.client.requests import DEPLOYMENTS, ENDPOINTS, POD_DISRUPTION_BUDGETS, PODS, REPLICA_SETS, SERVICES, Resource
+from kubeproof.conformance.systems.kubernetes.scripted.walks import BECOMES_READY, POD_MOVES, one_of, walk
+from kubeproof.impl.client.requests import (
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    ENDPOINTS,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    REPLICA_SETS,
+    REPLICATION_CONTROLLERS,
+    SERVICES,
+    STATEFUL_SETS,
+    Resource,
+)
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
@@ -108,4 +128,72 @@ def endpoints() -> Script:
     return Script([readiness.endpoints_are_ready_pods], setup, actions, controllers, disturbed=("pods", "endpointslices"))
 
 
-SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints
+def lagging_budget() -> Script:
+    """Pods of three workloads are evicted while the controller observes that late. Then a workload is replaced by a namesake."""
+    workloads = {
+        "pq": (REPLICATION_CONTROLLERS, "ReplicationController"),
+        "rs": (STATEFUL_SETS, "StatefulSet"),
+        "tuv": (REPLICA_SETS, "ReplicaSet"),
+    }
+    setup = [
+        ACCOUNT,
+        namespace("other"),
+        pod("other/p", WEB),
+        report("other/p"),
+        pod("canary", WEB | {"track": "canary"}),
+        report("canary"),
+    ]
+    for pods, (resource, kind) in workloads.items():
+        selector = {"selector": WEB} if resource == REPLICATION_CONTROLLERS else {}
+        setup += [
+            workload(resource, replicas=len(pods), **selector),
+            *_running(pods, {"ownerReferences": [owner(resource, kind, "web", controller=True)]}),
+        ]
+    stable = {"matchLabels": WEB, "matchExpressions": [{"key": "track", "operator": "DoesNotExist"}]}
+    setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": stable, "minAvailable": "60%"}))
+    looser = patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": None, "maxUnavailable": 3})
+    actions = [
+        *(
+            Converge(),
+            Delay(["pods"]),
+            _evict("p"),
+            _evict("r"),
+            _evict("t"),
+            Wait(110),
+            _evict("t"),
+            Converge(1),
+            looser,
+            Converge(),
+        ),
+        *(delete(REPLICA_SETS, "web"), workload(REPLICA_SETS, replicas=1), remove("p"), _evict("t"), Converge(1)),
+    ]
+    return Script([*CONDUCT, *BUDGETS], setup, actions, [DISRUPTION])
+
+
+def endpoint_walk() -> Script:
+    """The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's."""
+
+    def started(history: History, random: Random) -> Send:
+        name, address = random.choice("pqrstu"), f"10.0.{len(history.writes) // 250}.{len(history.writes) % 250 + 1}"
+        new = pod(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), nodeName="a")
+        return together(
+            remove(name), new, patch(PODS, name, status={"podIP": address, "podIPs": [{"ip": address}]}), report(name)
+        )
+
+    tier, ports = {"tier": "front"}, [{"port": 80}]
+    relabelled = one_of(
+        *[patch(PODS, name, metadata={"labels": {label: "none"}}) for name in "pqrstu" for label in (*WEB, *tier)]
+    )
+    foreign = {"labels": {"kubernetes.io/service-name": "web", "endpointslice.kubernetes.io/managed-by": "user"}} | BYSTANDER
+    setup = [ACCOUNT, node("a"), create(ENDPOINT_SLICES, "own", metadata=foreign, addressType="IPv4", endpoints=[])]
+    setup += [
+        create(SERVICES, name, spec={"selector": labels, "ports": ports})
+        for name, labels in (("web", WEB), ("front", WEB | tier))
+    ]
+    faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
+    actions = [*walk(20, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
+    controllers = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
+    return Script([*CONDUCT, readiness.endpoints_are_ready_pods], setup, actions, controllers)
+
+
+SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, lagging_budget, endpoint_walk

@@ -2,20 +2,37 @@
 
 from __future__ import annotations
 
+from random import Random
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.history import History
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
     claim,
     claim_spec,
     metadata_of,
+    namespace,
     pod,
     remove,
     uses,
     volume,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership, volumes
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, delete, patch, together
-from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Delay,
+    Fail,
+    Script,
+    Send,
+    create,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.walks import walk
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.volume_binder import volume_binder
@@ -67,4 +84,63 @@ def reclaiming() -> Script:
     )
 
 
-SCRIPTS = two_claims, reclaiming
+def volume_walk() -> Script:
+    """Volumes and claims of all sorts come, go and return under their names, while watches lag and requests fail."""
+    names = "p", "q", "r", "other/p"
+
+    def sort(random: Random) -> dict[str, Any]:
+        unusual = {"size": "2Gi"}, {"mode": "ReadOnlyMany"}, {"storageClassName": "late"}, {"volumeAttributesClassName": "fast"}
+        return random.choice([*unusual, *[{}] * 10])
+
+    def new_volume(_history: History, random: Random) -> Send:
+        policy = random.choice(("Retain", "Delete", "Delete"))
+        spec = sort(random)
+        source: dict[str, Any] = {} if "volumeAttributesClassName" in spec else {"hostPath": {"path": "/tmp/data"}}
+        return volume(random.choice("abcde"), persistentVolumeReclaimPolicy=policy, **source, **spec)
+
+    def new_claim(_history: History, random: Random) -> Send:
+        name, named = random.choice(names), random.choice(({}, {}, {"volumeName": random.choice("abcde")}))
+        return together(delete(PERSISTENT_VOLUME_CLAIMS, name), claim(name, **sort(random), **named))
+
+    def deleted(_history: History, random: Random) -> Send:
+        return random.choice(
+            (delete(PERSISTENT_VOLUME_CLAIMS, random.choice(names)), delete(PERSISTENT_VOLUMES, random.choice("abcde")))
+        )
+
+    faults = None, Delay(["persistentvolumeclaims"]), Delay(["persistentvolumes"]), Fail("PUT", "persistentvolumeclaims")
+    late = create(STORAGE_CLASSES, "late", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer")
+    actions = (
+        volume("local", storageClassName="late"),
+        claim("waiting", storageClassName="late"),
+        *walk(40, (new_volume, new_claim, deleted), faults),
+    )
+    rules = *CONDUCT, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual
+    return Script(rules, [namespace("other"), late], actions, CONTROLLERS)
+
+
+def namesake_claims() -> Script:
+    """Claims are replaced by namesakes: one that a backup restores as bound, and one that is observed after its new volume."""
+
+    def replaced(name: str, **fields: Any) -> Send:
+        unprotected = patch(PERSISTENT_VOLUME_CLAIMS, name, metadata={"finalizers": None})
+        return together(unprotected, delete(PERSISTENT_VOLUME_CLAIMS, name), create(PERSISTENT_VOLUME_CLAIMS, name, **fields))
+
+    def deletable(name: str, claimant: str) -> Send:
+        reference = {"namespace": "default", "name": claimant, "uid": metadata_of(PERSISTENT_VOLUME_CLAIMS, claimant, "uid")}
+        return volume(name, "9Gi", hostPath={"path": "/tmp/data"}, persistentVolumeReclaimPolicy="Delete", claimRef=reference)
+
+    bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    setup = [ACCOUNT, namespace("other"), volume("old"), claim("restored"), claim("unseen", "9Gi"), claim("used", "20Gi")]
+    setup += [volume("reserved", "5Gi", claimRef={"namespace": "other", "name": "rival"}), volume("free", "6Gi")]
+    actions = [
+        *(replaced("restored", metadata=bound, spec=claim_spec(volumeName="old")), claim("rival", "5Gi"), Converge(16)),
+        *(Delay(["persistentvolumeclaims"]), replaced("unseen", spec=claim_spec("9Gi")), claim("new", "9Gi")),
+        *(deletable("first", "unseen"), deletable("second", "new"), Converge(16)),
+        *(Delay(["pods"]), pod("db", nodeName="a", volumes=uses("used")), delete(PERSISTENT_VOLUME_CLAIMS, "used")),
+        *(delete(PERSISTENT_VOLUMES, "first"), Converge(1), delete(PODS, "db"), remove("db"), Converge(1)),
+    ]
+    rules = *CONDUCT, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual, volumes.claims_in_use_stay
+    return Script(rules, setup, actions, CONTROLLERS)
+
+
+SCRIPTS = two_claims, reclaiming, volume_walk, namesake_claims

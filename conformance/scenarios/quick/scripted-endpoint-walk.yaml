@@ -1,0 +1,6 @@
+# The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's.
+system: scripted
+options: {script: endpoint-walk}
+expected: holds
+distinct:
+  - {size: {}, states: 317}

@@ -1,0 +1,6 @@
+# The pods of a ReplicaSet come, go, return under their names and change their owners, while watches lag and break.
+system: scripted
+options: {script: informer-walk}
+expected: holds
+distinct:
+  - {size: {}, states: 273}

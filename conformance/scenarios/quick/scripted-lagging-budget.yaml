@@ -1,0 +1,6 @@
+# Pods of three workloads are evicted while the controller observes that late. Then a workload is replaced by a namesake.
+system: scripted
+options: {script: lagging-budget}
+expected: holds
+distinct:
+  - {size: {}, states: 32}

@@ -1,0 +1,6 @@
+# An ordered StatefulSet gets new templates, sizes, strategies and policies, while its pods terminate and fail.
+system: scripted
+options: {script: ordered-walk}
+expected: holds
+distinct:
+  - {size: {}, states: 727}

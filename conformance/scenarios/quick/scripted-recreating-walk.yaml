@@ -1,0 +1,6 @@
+# A Deployment with the strategy Recreate gets new templates and sizes, while its pods terminate and fail.
+system: scripted
+options: {script: recreating-walk}
+expected: holds
+distinct:
+  - {size: {}, states: 212}

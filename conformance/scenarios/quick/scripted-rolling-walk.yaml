@@ -1,0 +1,6 @@
+# A Deployment gets new templates, limits and sizes before its rollouts are complete, while pods come and go.
+system: scripted
+options: {script: rolling-walk}
+expected: holds
+distinct:
+  - {size: {}, states: 643}

@@ -1,0 +1,6 @@
+# A CronJob that forbids concurrency cannot write its status, and observes its Job late. Other Jobs are not its own.
+system: scripted
+options: {script: unseen-cron-jobs}
+expected: holds
+distinct:
+  - {size: {}, states: 59}
