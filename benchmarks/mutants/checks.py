@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import checked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -26,7 +25,7 @@ def checks() -> Mapping[str, Callable[[], str]]:
     interactions = sorted((verify.PACKAGE / "conformance/systems/raft/interaction/testdata").glob("*.txt"))
     judges: dict[str, Callable[[Limits], Result]] = {
         **{
-            f"check/{path.parent.name}/{path.name}": partial(check_file, str(path), None)
+            f"check/{path.parent.name}/{path.name}": partial(verify.replay_recording, path)
             for path in verify.recordings(verify.REAL)
         },
         **{f"interaction/{path.name}": partial(run_file, str(path)) for path in interactions},

@@ -6,11 +6,11 @@ one member. Its history is reduced to the causes that the difference needs.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.walks import LIKINGS
@@ -92,14 +92,23 @@ def started(setup: Setup) -> Members:
     return Begun(setup, first=tuple(prepared(setup)[0]))
 
 
-class WalkingCluster:
-    """A cluster on a random path. Each path has random weights for the kinds of events."""
+class Walking(Protocol):
+    """A member on a random path."""
 
-    def __init__(self, setup: Setup, pairs: Sequence[Pair], random: Random) -> None:
+    number: int
+
+    def events(self) -> Iterator[system.Event]:
+        """Yield the events of the member."""
+
+
+class WalkingCluster:
+    """A cluster on a random path. Each path has random weights for the kinds of events, except those in `weights`."""
+
+    def __init__(self, setup: Setup, members: Sequence[Walking], random: Random, weights: Mapping[str, float] = {}) -> None:
         self._setup = setup
-        self._pairs = pairs
+        self._members = members
         self._random = random
-        self._weights: dict[str, float] = {}
+        self._weights = dict(weights)
         self.in_flight: list[system.Message] = []
 
     def next(self) -> tuple[int, Cause]:
@@ -110,14 +119,14 @@ class WalkingCluster:
             message = self.in_flight[at] if chance < TWICE else self.in_flight.pop(at)
             if not TWICE <= chance < TWICE + LOST and len(self.in_flight) < IN_FLIGHT_MAX:
                 return message.to + 1, message
-        choices = [(pair.number, cause) for pair in self._pairs for cause in self._own(pair)]
+        choices = [(member.number, cause) for member in self._members for cause in self._own(member)]
         weights = [self._weight(cause) for _, cause in choices]
         return random.choices(choices, weights)[0]
 
-    def _own(self, pair: Pair) -> Iterator[Cause]:
-        yield from pair.events()
+    def _own(self, member: Walking) -> Iterator[Cause]:
+        yield from member.events()
         if self._setup.reads:
-            yield system.Message(pair.number - 1, Ask(self._random.randint(1, READS), again=True), synchronous=True)
+            yield system.Message(member.number - 1, Ask(self._random.randint(1, READS), again=True), synchronous=True)
 
     def _weight(self, cause: Cause) -> float:
         name = cause.name if isinstance(cause, system.Event) else "read"

@@ -16,6 +16,7 @@ import msgspec
 
 from kubeproof.conformance.catalogue import simulation_of
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.run.collector import collecting_seldom
@@ -151,7 +152,12 @@ def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Execut
 
 
 def _replayed(name: str, limits: Limits) -> Result:
-    return replace(check_file(str(PACKAGE / name), None, limits), subject=name)
+    return replace(replay_recording(PACKAGE / name, limits), subject=name)
+
+
+def replay_recording(path: Path, limits: Limits) -> Result:
+    """Replay a recording of a real component on the reference."""
+    return replay_steps(path, limits) if path.parent.name == "raft" else check_file(str(path), None, limits)
 
 
 def interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:

@@ -12,6 +12,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.verify import REAL, real_recordings, recordings
 from kubeproof.conformance.workers.processes import processes
+from kubeproof.impl.raft.log import RaftLog
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES, load
 
@@ -28,12 +29,22 @@ def test_a_reference_that_disagrees_is_reported_with_the_file(tmp_path: Path, mo
     assert verdicts(tmp_path) == [("a04-txn.ndjson.gz", Verdict.VIOLATED)]
 
 
+def test_a_raft_that_votes_for_a_shorter_log_differs_from_the_library(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "raft").mkdir()
+    shutil.copy(REAL / "raft/asynchronous.ndjson.gz", tmp_path / "raft")
+    assert verdicts(tmp_path) == [("raft", Verdict.HOLDS)]
+    monkeypatch.setattr(RaftLog, "is_up_to_date", lambda *_: True)
+    [result] = real_recordings(tmp_path, Limits, processes(1))
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "same_steps")
+    assert "MsgVote has another effect on member" in result.message
+
+
 def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
     assert verdicts(tmp_path) == [("real", Verdict.INVALID)]
 
 
 def test_each_component_has_recordings_and_they_stay_small() -> None:
-    assert {path.parent.name for path in recordings(REAL)} == {"apiserver", "controllers", "etcd", "scheduler"}
+    assert {path.parent.name for path in recordings(REAL)} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
     assert sum(path.stat().st_size for path in recordings(REAL)) < 5_000_000
 
 

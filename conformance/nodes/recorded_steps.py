@@ -1,0 +1,106 @@
+"""Replays recorded steps of go.etcd.io/raft on the reference, so that `verify` compares the two without a Go compiler.
+
+A file has a Header, and then a line for each Step of the histories of single members. tools/raft_steps.py records them.
+"""
+
+from __future__ import annotations
+
+import gzip
+import re
+import time
+from pathlib import Path
+from typing import Any
+from zlib import crc32
+
+from msgspec import Raw, Struct, json
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.nodes.encoding import decoded, encoded, event_of
+from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, of_reference
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.raft.model.client import READ, Ask
+from kubeproof.conformance.systems.raft.model.member import Members
+from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.impl.raft.types import Message
+
+SAME_STEPS = "same_steps"
+INIT = "init"
+KNOWN_DIFFERENCE = re.compile(rb'"applying_size":\d+,')
+"""The entry of a rejected membership change has another size in the library (docs/comparing.md)."""
+
+
+class Header(Struct):
+    """The library that has taken the steps, and the fields of its Setup."""
+
+    library: str
+    setup: dict[str, Any]
+
+
+class Step(Struct, omit_defaults=True):
+    """An event or a message, and the digest of its outcome in the library. The event `init` starts the member in its argument."""
+
+    event: str = ""
+    argument: int | str | None = None
+    message: Raw = Raw()
+    digest: int = 0
+
+    @classmethod
+    def of(cls, cause: Cause, outcome: Outcome) -> Step:
+        """Return the line for a cause and its outcome."""
+        if isinstance(cause, system.Message) and isinstance(cause.body, Message):
+            return cls(message=Raw(encoded(cause.body).encode()), digest=digest(outcome))
+        event = event_of(cause)
+        return cls(event.name, event.argument, digest=digest(outcome))
+
+
+def digest(outcome: Outcome) -> int:
+    """Return 16 bits of a member's whole state and its messages. A difference that they miss is found in the next step."""
+    if not isinstance(outcome, Reached):
+        return 0
+    return crc32(KNOWN_DIFFERENCE.sub(b"", outcome.told) + json.encode(outcome.sends)) & 0xFFFF
+
+
+def replay_steps(path: Path, limits: Limits) -> Result:
+    """Check that the reference reaches the recorded state in each step, and sends the recorded messages."""
+    started = time.perf_counter()
+    first, *lines = gzip.decompress(path.read_bytes()).splitlines()
+    header = json.decode(first, type=Header)
+    verdict, message = Verdict.HOLDS, f"the reference takes {len(lines):,} steps as {header.library} does"
+    try:
+        if difference := _first_difference(Members(Setup(**header.setup)), lines, limits):
+            verdict, message = Verdict.VIOLATED, f"{difference} than in {header.library}; `kubeproof compare` names the fields"
+    except LimitReached as limit:
+        verdict, message = Verdict.UNKNOWN, str(limit)
+    violated = SAME_STEPS if verdict is Verdict.VIOLATED else None
+    result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, {"events": len(lines)})
+    return about(result, SAME_STEPS)
+
+
+def _first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:
+    initial = members.initial()
+    number, state = 0, None
+    for line, text in enumerate(lines, 2):
+        recorded = json.decode(text, type=Step)
+        if recorded.event == INIT:
+            limits.check()
+            number = int(recorded.argument or 0)
+            step: system.Step | None = system.Step(initial[number - 1])
+        else:
+            step = _take(members, number - 1, state, recorded)
+        if step is None or digest(of_reference(members, number, step)) != recorded.digest:
+            cause = recorded.event or decoded(bytes(recorded.message).decode()).type.name
+            return f"line {line}: {cause} has another effect on member {number} in the reference"
+        state = step.state
+    return ""
+
+
+def _take(members: Members, component: int, state: system.Local, recorded: Step) -> system.Step | None:
+    if not recorded.event:
+        return members.receive(component, state, system.Message(component, decoded(bytes(recorded.message).decode())))
+    if recorded.event == READ:
+        return members.receive(component, state, system.Message(component, Ask(int(recorded.argument or 0), again=True)))
+    offered = (each for each in members.events(component, state) if each.name == recorded.event)
+    event = next((each for each in offered if event_of(each).argument == recorded.argument), None)
+    return event and members.step(component, state, event)
