@@ -3,4 +3,4 @@ system: scripted
 options: {script: ranges, races: true, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 189}
+  - {size: {}, states: 206}
