@@ -1,7 +1,7 @@
 """Measures `kubeproof explore failover`, each case in a process of its own.
 
 `python benchmarks/failover_speed.py` takes the small cases. With arguments such as `job,pause`, it explores these workloads and
-faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes minutes each.
+faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up to minutes each; `all` stands for every combination.
 """
 
 from __future__ import annotations
@@ -10,6 +10,10 @@ import json
 import os
 import subprocess
 import sys
+from itertools import product
+
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import NAMES
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 
 SMALL = ("", "replicas=2 fault=pause", "workload=job replicas=2 fault=pause", "workload=deployment replicas=2 fault=pause")
 
@@ -29,6 +33,7 @@ def measure(settings: str) -> str:
 
 
 if __name__ == "__main__":
-    large = ["workload={} fault={} nodes=3 replicas=3".format(*each.split(",")) for each in sys.argv[1:]]
+    pairs = product(WORKLOADS, NAMES) if sys.argv[1:] == ["all"] else [each.split(",") for each in sys.argv[1:]]
+    large = [f"workload={workload} fault={fault} nodes=3 replicas=3" for workload, fault in pairs]
     for case in large or SMALL:
         print(measure(case), flush=True)

@@ -7,9 +7,9 @@ does not wait for the compiler. It visits the same states in the same levels, an
 from __future__ import annotations
 
 from array import array
-from collections import Counter
-from collections.abc import Callable, Iterator
-from typing import Any
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Protocol, cast
 
 import numpy as np
 
@@ -26,11 +26,38 @@ from kubeproof.conformance.run.limits import Limits
 CHECK_EVERY = 256
 
 
+class Move(Protocol):
+    """An event with its step."""
+
+    @property
+    def name(self) -> str:
+        """The name of the event."""
+
+    @property
+    def costs(self) -> Costs:
+        """What the event costs."""
+
+    @property
+    def after(self) -> Local:
+        """The state that the step leads to."""
+
+    @property
+    def beyond(self) -> str | None:
+        """The bound that keeps the step from being taken."""
+
+
+class Whole(Protocol):
+    """What the system of a whole model offers besides a `System`'s methods, which would take several calls for each step."""
+
+    def moves(self, state: Any) -> Sequence[Move]:
+        """Return all events of a state with their steps."""
+
+
 class WholeExploration:
     """Has the results of an `Exploration`. `progress` is called after every level."""
 
     def __init__(self, model: Model, limits: Limits, progress: Callable[[Any], object] | None = None) -> None:
-        has_more = model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max
+        has_more = model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
         if has_more or len(model.component_names) != 1 or any(each is not None for each in model.budgets.values()):
             raise ValueError("is_whole: expected one component that keeps its own budgets, and only safety and recovery")
         self.model, self.statistics = model, Statistics()
@@ -40,11 +67,10 @@ class WholeExploration:
         self._states: list[Local] = []
         self._numbers: dict[Local, int] = {}
         self._parents = array("i")
-        self._edges: dict[Costs, array[int]] = {}
-        """Source and target of each edge in turn, by what it costs."""
+        self._edges = defaultdict[tuple[str, Costs], "array[int]"](lambda: array("q"))
+        """By the name of an event and what it costs: for each edge, the source in the upper 32 bits and the target."""
         self._expanded = 0
         self._witnesses: dict[str, int] = {}
-        self._events, self._labels = Counter[str](), Counter(dict.fromkeys(model.labels, 0))
 
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
@@ -71,8 +97,11 @@ class WholeExploration:
         return self.way_to(self._witnesses[id_])
 
     def coverage(self) -> tuple[Counter[str], Counter[str]]:
-        """Return the number of times that each kind of event, and each label of a step, was taken."""
-        return self._events, self._labels
+        """Return the number of times that each kind of event was taken, and no labels, as moves have none."""
+        events = Counter[str]()
+        for (name, _), edges in self._edges.items():
+            events[name] += len(edges)
+        return events, Counter()
 
     def taken_steps(self) -> Iterator[Transition]:
         """Yield each step that was taken. They are not kept, so the system computes them again."""
@@ -108,39 +137,37 @@ class WholeExploration:
             self._progress(self)
 
     def _expand_level(self) -> None:
-        system, found, states, numbers = self.model.system, self.statistics, self._states, self._numbers
+        system, found, states, numbers = cast(Whole, self.model.system), self.statistics, self._states, self._numbers
+        edges, parents = self._edges, self._parents
         for source in range(self._expanded, len(states)):
             if not source % CHECK_EVERY:
-                found.distinct = len(states)
+                self._count()
                 self._limits.check()
-            state, has_successor = states[source], False
-            for event in system.events(0, state):
-                step = system.step(0, state, event)
-                if step is None:
+            moves = system.moves(states[source])
+            for move in moves:
+                if move.beyond is not None:
+                    found.dropped[move.beyond] = found.dropped.get(move.beyond, 0) + 1
                     continue
-                has_successor = True
-                if step.beyond is not None:
-                    found.outside += 1
-                    found.dropped[step.beyond] = found.dropped.get(step.beyond, 0) + 1
-                    continue
-                target = numbers.setdefault(step.state, len(states))
-                if target == len(states):
-                    states.append(step.state)
-                    self._parents.append(source)
-                if event.costs not in self._edges:
-                    self._edges[event.costs] = array("i")
-                self._edges[event.costs].extend((source, target))
-                self._events[event.name] += 1
-                if step.labels:
-                    self._labels.update(step.labels)
-                found.generated += 1
-            found.ends += not has_successor
+                new = len(states)
+                target = numbers.setdefault(move.after, new)
+                if target == new:
+                    states.append(move.after)
+                    parents.append(source)
+                edges[move.name, move.costs].append(source << 32 | target)
+            found.ends += not moves
             self._expanded = source + 1
+        self._count()
+
+    def _count(self) -> None:
+        found = self.statistics
+        found.distinct, found.outside = len(self._states), sum(found.dropped.values())
+        found.generated = sum(map(len, self._edges.values()))
 
     def _recover(self, wanted: Recoverable) -> None:
         """Raise NotReached if there is a state from which the goal is unreachable."""
-        allowed = [edges for costs, edges in self._edges.items() if {*wanted.without}.isdisjoint(budgets_of(costs))]
-        source, target = np.concatenate([np.empty(0, np.intc), *map(np.asarray, allowed)]).reshape(-1, 2).T
+        allowed = [edges for (_, costs), edges in self._edges.items() if {*wanted.without}.isdisjoint(budgets_of(costs))]
+        pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
+        source, target = (pairs >> 32).astype(np.intc), pairs.astype(np.intc)
         states = [(each,) for each in self._states]
         reaches, is_due = (np.array(results(wanted.id, each, states)) for each in (wanted.goal, wanted.when))
         while (is_next := reaches[target] & ~reaches[source]).any():

@@ -5,4 +5,4 @@ options: {workload: replicaset, fault: crash}
 expected: holds
 refines: [kubelets, replica_set, scheduling]
 distinct:
-  - {size: {}, states: 203}
+  - {size: {}, states: 197}

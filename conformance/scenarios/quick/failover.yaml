@@ -4,4 +4,4 @@ size: {deletions: 1}
 options: {workload: replicaset}
 expected: holds
 distinct:
-  - {size: {}, states: 175}
+  - {size: {}, states: 171}

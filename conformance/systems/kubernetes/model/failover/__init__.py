@@ -2,9 +2,11 @@
 
 system                            the settings, and the system that they describe
 items  symmetry  state            objects without generated names, and the state made of them
-reductions                        what a state can omit
-server  components  dialogue      the code of impl/, each call remembered by what it reads
-workloads  syncs  steps  faults   what can happen
+reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
+server  components                the code of impl/
+scopes  aliases  dialogue         what it is shown, so that each call is remembered by what it reads
+workloads  syncs  effects         what components can do, and the objects after that
+steps  faults                     what can happen
 properties  narration             guarantees and hazards, steps as sentences
 informers                         the same cluster with the informers and caches of each process, which is far slower
 """

@@ -11,6 +11,9 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, cast
 
+from msgspec.structs import replace
+
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, effect_of
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -23,8 +26,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     in_etcd,
     postponed,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, dropped, spent
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Effect, Lost, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER, FAULTS, Move, Steps, dropped, prefixes, spent
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
 
@@ -67,18 +70,18 @@ class Faults:
         for process, task in LEADERS.items() if takes_over() else ():
             delays = tuple([new for each in state.delays if (new := _inherited(name, each, process))])
             former = tuple(sorted({*state.past.former, *([process] if name == PAUSE else [])}))
-            deposed = after._replace(delays=delays, past=after.past._replace(former=former))
-            yield steps.taken(Move(name, deposed, task, steps.syncs.effect(state.items, ()), costs=FAULTS))
+            deposed = replace(after, delays=delays, past=after.past._replace(former=former))
+            yield steps.taken(Move(name, deposed, task, effect_of(), costs=FAULTS))
             for sync in steps.possible(state):
-                for effect, _ in steps.prefixes(state.items, sync)[1:] if sync.task.process == process else ():
+                for effect, _ in prefixes(sync.effect)[1:] if sync.task.process == process else ():
                     yield steps.taken(Move(name, deposed, sync.task, effect, costs=FAULTS))
 
     def _unanswered(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
         steps = self._steps
         if name != ETCD_LEADER:
-            after = after._replace(delays=tuple([_reconnected(each) for each in after.delays]))
-        yield steps.taken(Move(name, after, A_USER, steps.syncs.effect(state.items, ()), costs=FAULTS))
+            after = replace(after, delays=tuple([_reconnected(each) for each in after.delays]))
+        yield steps.taken(Move(name, after, A_USER, effect_of(), costs=FAULTS))
         for sync in steps.possible(after):
             for number, exchange in enumerate(sync.effect.exchanges):
                 for is_applied in (True, False) if exchange.has_changed else ():
@@ -88,18 +91,18 @@ class Faults:
                     if not is_applied and after.left.delays:
                         request = postponed(exchange)
                         request = request.outdated if request.key in _changed_after(failed.effect, number) else request
-                        yield steps.taken(move._replace(begun=Delay(NETWORK, sync.task, "", (request,))))
+                        yield steps.taken(replace(move, begun=Delay(NETWORK, sync.task, "", (request,))))
 
     def _machine(self, state: State, after: State) -> Iterator[Move]:
         """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
         lost = state.past.lost_machines + 1
         if loses_quorum(self._masters, lost, self._etcd):
-            yield self._restored(after._replace(past=after.past._replace(lost_machines=0)))
+            yield self._restored(replace(after, past=after.past._replace(lost_machines=0)))
             return
         is_last = lost == self._masters
-        after = after._replace(past=after.past._replace(lost_machines=0 if is_last else lost))
+        after = replace(after, past=after.past._replace(lost_machines=0 if is_last else lost))
         for move in (*self._deposed(MACHINE, state, after), *(() if is_last else self._unanswered(API_SERVER, state, after))):
-            yield move._replace(name=REPLACE, after=move.after._replace(marks=frozenset([OUTAGE]))) if is_last else move
+            yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE]))) if is_last else move
 
     def _restored(self, state: State) -> Move:
         """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
@@ -108,9 +111,9 @@ class Faults:
         old = [Item(each.text.replace(OUTDATED, LATEST)) for each in backup.items] if backup else current
         changes = (*[(each, None) for each in current if each not in old], *[(None, each) for each in old if each not in current])
         past = state.past._replace(former=(), is_restored=state.past.is_restored or bool(changes))
-        effect = self._steps.syncs.effect(state.items, (), changes)
-        move = self._steps.taken(Move(RESTORE, state._replace(delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS))
-        return move._replace(after=move.after._replace(marks=frozenset([OUTAGE, *([WRITES_LOST] if changes else [])])))
+        effect = effect_of((), changes)
+        move = self._steps.taken(Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS))
+        return replace(move, after=replace(move.after, marks=frozenset([OUTAGE, *([WRITES_LOST] if changes else [])])))
 
 
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import cache, cached_property
-from typing import Any, ClassVar
+from typing import Any, ClassVar, TypeVar
 from zlib import crc32
 
 from kubeproof.conformance.systems.kubernetes.model.api import START
@@ -18,6 +18,7 @@ from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
 
+Shared = TypeVar("Shared", bound=Hashable)
 TOKEN = re.compile(r"\b(?:pod|node)-\d+\b")
 LATEST, OUTDATED = '"resourceVersion": "2"', '"resourceVersion": "1"'
 """Versions are only compared with the stored one, so there are two."""
@@ -124,6 +125,12 @@ class Renaming(dict[str, str]):
     def of(pairs: tuple[tuple[str, str], ...]) -> Renaming:
         """Return the same Python object for equal pairs."""
         return Renaming(pairs)
+
+
+@cache
+def shared(value: Shared) -> Shared:
+    """Return the same Python object for equal values, which saves memory, and time when they are compared."""
+    return value
 
 
 def stored(value: Object, token: str) -> Item:

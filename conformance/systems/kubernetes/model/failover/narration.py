@@ -9,6 +9,7 @@ from itertools import count
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
 from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.server import request_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, REPLICA, Delay, State
@@ -22,8 +23,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     RELEASE,
     SCHEDULER,
     USER,
-    Change,
-    Exchange,
     Task,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
@@ -77,6 +76,7 @@ class _Narrator:
         actor, text = self._worded(state, move)
         if move.begun is not None and not move.begun.is_in_flight:
             text += f"; {self._missing(move.begun)}"
+        text += "".join([f"; then {_removed(each)}" for each in move.removals])
         narrated = Narrated(*[TOKEN.sub(lambda found: self._name(found[0]), each) for each in (actor, text)])
         for renaming in filter(None, move.renamings):
             self._names = {new: self._name(old) for old, new in renaming.items()}
@@ -215,6 +215,11 @@ def _of_containers(change: Change) -> Write | None:
     if after is not None and after.value["status"].get("exitCode") == 0 and was:
         return Write("observe", containers, "exit with code 0")
     return None if was == is_ else Write("start" if is_ else "stop", containers)
+
+
+def _removed(effect: Effect) -> str:
+    node = next(each.node for each in effect.named[0])
+    return sentence(f"the kubelet on {node}", filter(None, [*map(_of_containers, effect.outside), *_writes(effect.exchanges)]))
 
 
 def _intended(requests: Items) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTDATED, TOKEN, Item
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NEW, image_of
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_active
@@ -40,6 +41,28 @@ def _has_ended(item: Item) -> bool:
 def matters_in_a_cache(item: Item) -> bool:
     """Whether its owner's controller acts on a cached object. That of ReplicaSets ignores the pods that are not active."""
     return item.collection != "pods" or not item.owner.startswith("ReplicaSet:") or is_active(item.value)
+
+
+@cache
+def decides_alone(collection: str, owner: Item) -> bool:
+    """Whether the syncs for an owner depend only on the cache of a collection from now on, unless a user scales the workload.
+
+    That is so for a Deployment that has been updated, and for its old ReplicaSet once that has the size 0. Their controllers
+    write objects with the cached versions, which do not return: a cache with which they change nothing now never will.
+    """
+    if owner.collection == "deployments":
+        return collection == "replicasets" and image_of(owner.value["spec"]["template"]) == NEW
+    return collection == "pods" and _is_given_up(owner)
+
+
+@cache
+def without_availability(item: Item) -> Item:
+    """Omit the status of a ReplicaSet that its Deployment has given up. Only what users scale can grow again."""
+    return Item.of(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_given_up(item) else item
+
+
+def _is_given_up(item: Item) -> bool:
+    return item.collection == "replicasets" and bool(item.owner) and not item.value["spec"]["replicas"]
 
 
 def essential(body: Object) -> Object:

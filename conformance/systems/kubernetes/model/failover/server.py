@@ -20,7 +20,7 @@ from kubeproof.impl.apiserver.bugs import Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
-from kubeproof.impl.client.requests import collection_of
+from kubeproof.impl.client.requests import Object, collection_of
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.records import Event, EventType
@@ -74,7 +74,8 @@ def storage_key(item: Item) -> str:
 class Api:
     """Serves requests about single objects."""
 
-    def __init__(self, bugs: Bugs) -> None:
+    def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
+        self._has_scalings = has_scalings
         self._store, self._events = Server.alone(), list[Event]()
         self._server = ApiServer(storage.WatchCaches(self._store.store.revision), bugs=bugs)
         storage.run(bootstrap(self._server, Context(timestamp(NOW), Random(0))), self._do)
@@ -106,11 +107,15 @@ class Api:
         assert len(keys) < 2, f"a request has changed several objects: {request.value['url']}"
         if self._events:
             last = self._events[-1]
-            after = None if last.type is EventType.DELETE else stored(json.loads(last.kv.value), token)
+            after = None if last.type is EventType.DELETE else self._stored(json.loads(last.kv.value), token)
         for key in keys:
             self._do(DeleteRangeRequest(key))
         is_status = response.body["kind"] == "Status"
-        return Served(response.code, Item.of(response.body) if is_status else stored(response.body, token), after)
+        return Served(response.code, Item.of(response.body) if is_status else self._stored(response.body, token), after)
+
+    def _stored(self, value: Object, token: str) -> Item:
+        item = stored(value, token)
+        return item if self._has_scalings else reductions.without_availability(item)
 
     def _handle(self, request: Request) -> Response:
         return storage.run(self._server.handle(request, Context(timestamp(NOW), Random(0))), self._do)

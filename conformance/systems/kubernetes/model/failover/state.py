@@ -6,9 +6,21 @@ from collections import Counter
 from functools import cache, lru_cache
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTAGES, TOKEN, Item, Items, Renaming
-from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, automorphisms, renamed
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDULER, Exchange, Task
+from msgspec import Struct
+from msgspec.structs import replace
+
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    CONTAINERS,
+    OUTAGES,
+    TOKEN,
+    Item,
+    Items,
+    Renaming,
+    shared,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, renamed
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 
 CURRENT, FORMER, NETWORK, REPLICA, BACKUP = "current", "former", "network", "replica", "backup"
 """Who has a delay: the process that is in charge, a paused former leader, nobody, an API server that lags, or a backup."""
@@ -33,10 +45,6 @@ class Delay(NamedTuple):
         """Whether the items are requests."""
         return not self.collection and self.holder != BACKUP
 
-    def blocks(self, task: Task) -> bool:
-        """Whether the process in charge is busy with this task. The scheduler has a single one."""
-        return self.holder == CURRENT and (self.task == task or self.task.kind == task.kind == SCHEDULER)
-
 
 Delays = tuple[Delay, ...]
 
@@ -60,7 +68,7 @@ class Past(NamedTuple):
     successes: int = 0
 
 
-class State(NamedTuple):
+class State(Struct, frozen=True, gc=False):
     """`marks` says what the last step has done that a property is about."""
 
     items: Items
@@ -90,32 +98,37 @@ def missed(cached: Items, current: Items) -> int:
 
 
 @cache
-def carried(delays: Delays, kept: Delay | None, changed: frozenset[str], renaming: Renaming) -> tuple[Delays, Renaming]:
-    """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention.
+def outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
+    """Return the delays after the objects with these keys have changed, and whether that may end one or take it out of bounds."""
+    keys, collections = {each.key for delay in delays for each in delay.items}, {key.partition("/")[0] for key in changed}
+    is_touched = not keys.isdisjoint(changed) or any(each.holder == BACKUP or each.collection in collections for each in delays)
+    return shared(tuple([_outdated(each, changed) for each in delays])), is_touched
 
-    The objects with the keys `changed` are outdated from now on, except in the delay that is `kept`.
-    """
-    old = [_outdated(each, changed) for each in delays] + ([kept] if kept else [])
-    old.sort(key=lambda each: each[:3])
+
+@cache
+def carried(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
+    """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention."""
+    old = sorted(delays, key=lambda each: each[:3])
     gone = [token for token in dict.fromkeys([token for each in old for token in _tokens(each)]) if token not in renaming]
     renaming = _extended(renaming, tuple(gone))
-    return tuple([_renamed(each, renaming) for each in old]), renaming
+    return shared(tuple([_renamed(each, renaming) for each in old])), renaming
 
 
-def least(delays: Delays, items: Items) -> tuple[Delays, Renaming | None]:
+@cache
+def least(delays: Delays, automorphisms: tuple[Renaming, ...]) -> tuple[Delays, Renaming | None]:
     """Return the least delays among those that differ only in interchangeable pods and nodes, and the renaming to these."""
     found: list[tuple[Delays, Renaming | None]] = [(delays, None)]
-    for same in automorphisms(items):
+    for same in automorphisms:
         gone = [token for each in delays for token in _tokens(each) if token not in same]
         renaming = _keeping(same, tuple(gone))
-        found.append((tuple([_renamed(each, renaming) for each in delays]), renaming))
-    return found[0] if len(found) == 1 else min(found, key=lambda each: [*map(_order, each[0])])
+        found.append((shared(tuple([_renamed(each, renaming) for each in delays])), renaming))
+    return min(found, key=lambda each: [*map(_order, each[0])])
 
 
 def renamed_state(state: State, renaming: Renaming) -> State:
     """Return a state with other names. The renaming must have all of its own."""
     delays = tuple([_renamed(each, renaming) for each in state.delays])
-    return state._replace(items=renamed(state.items, renaming), delays=delays)
+    return replace(state, items=renamed(state.items, renaming), delays=delays)
 
 
 def _outdated(delay: Delay, changed: frozenset[str]) -> Delay:

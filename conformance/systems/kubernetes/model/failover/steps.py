@@ -6,15 +6,20 @@ while others go on, or a controller misses a change of its objects, and later sy
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from functools import cache, partial
+from collections.abc import Iterator, Sequence
+from functools import cache, lru_cache, partial
+from itertools import takewhile
 from typing import NamedTuple
 
+from msgspec import Struct
+from msgspec.structs import replace
+
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import reductions
+from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, Renaming
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, Renaming, shared
 from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -26,12 +31,12 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Past,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, USER, Effect, Sync, Syncs, Task, concerned
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER, Sync, Syncs, Task, concerned
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, NEW, OWNERS, Workload, image_of, of, template
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
-from kubeproof.impl.client.requests import JOBS, NODES, PODS
+from kubeproof.impl.client.requests import NODES, PODS
 from kubeproof.impl.controllers.pods import is_active
 
 FAULTS, DELAYS, DELETIONS, SCALINGS, UPDATES = "faults", "delays", "deletions", "scalings", "updates"
@@ -41,11 +46,12 @@ A_USER = Task(USER)
 ALL_AWAITED = frozenset((*OWNERS, "pods"))
 
 
-class Move(NamedTuple):
+class Move(Struct, frozen=True, gc=False):
     """A step to the state `after`, with what is needed to word it. All but `after` has the names of the state before.
 
     `task` has acted, in the process of this `holder`. `begun` is a delay that begins with the step, and `ended` one that it has
     used. The `renamings` lead to the names of `after`, one after the other. A step that is `beyond` a bound is not taken.
+    The `removals` are syncs of kubelets that follow the effect at once.
     """
 
     name: str
@@ -58,12 +64,13 @@ class Move(NamedTuple):
     ended: Delay | None = None
     costs: str | None = None
     beyond: str | None = None
+    removals: tuple[Effect, ...] = ()
 
 
 class Settings(NamedTuple):
     """The cluster. Before a fault, the `keepers` besides the leaders can have old states of objects.
 
-    `allowed` are the budgets that are not 0 from the start.
+    `allowed` are the budgets that are not 0 from the start. shortcuts.py says when it `has_shortcuts`.
     """
 
     workload: Workload
@@ -73,6 +80,7 @@ class Settings(NamedTuple):
     has_symmetry: bool
     keepers: tuple[str, ...]
     allowed: frozenset[str]
+    has_shortcuts: bool
 
 
 class Steps:
@@ -80,10 +88,12 @@ class Steps:
 
     def __init__(self, settings: Settings, bugs: Bugs) -> None:
         self.settings = settings
-        self._keeps_counted = BACKUP in settings.keepers and settings.workload.resource == JOBS
-        self.syncs = Syncs(bugs, has_symmetry=settings.has_symmetry, has_backup=self._keeps_counted)
-        self._settled = cache(self._settle)
-        self._missable, self._wishes, self.prefixes = cache(_missable), cache(self._operations), cache(self._prefixes)
+        self.syncs = Syncs(bugs, has_scalings=SCALINGS in settings.allowed)
+        outcomes = partial(Outcomes, has_symmetry=settings.has_symmetry)
+        self._at_last = outcomes(self.syncs.removals if settings.has_shortcuts else None, keeps_counted=False)
+        # A restore brings back pods, and then it matters what their kubelets still know of them.
+        self._at_first = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._at_last
+        self._fresh, self._wishes = cache(self._fresh_outcomes), cache(self._paid)
 
     def first_objects(self) -> Items:
         """Return the nodes and the workload, whose pods run if it is going to be updated."""
@@ -96,39 +106,47 @@ class Steps:
         for request in requests:
             effect = self.syncs.sent(items, item_of(request.request()))
             assert effect.changed, effect.exchanges
-            items = effect.items
+            items = self._at_first.of(items, effect).items
         while workload.rolls and (syncs := self.syncs.fresh(items)):
-            items = syncs[0].effect.items
+            items = self._at_first.of(items, syncs[0].effect).items
         return items
 
     def moves(self, state: State) -> Iterator[Move]:
         """Yield the moves of a state that are no faults of the control plane."""
-        for sync in self.possible(state):
+        has_shortcuts = self.settings.has_shortcuts and self._outcomes(state) is self._at_last
+        for sync, outcome in self._unblocked(state):
             if not state.left.delays:  # as in most states, so this is the short way
-                after, renamings, beyond = self._after(state, sync.effect)
-                yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond)
+                after, renamings, beyond = self._after(state, sync.effect, outcome)
+                yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond, outcome.removals)
                 continue
             yield from self.with_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
-            for effect, rest in self.prefixes(state.items, sync):
-                yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+            for effect, rest in prefixes(sync.effect):
+                if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
+                    yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
         for delay in state.delays:
             yield from self._of_delay(state, delay)
-        for name, costs, apply in self._wishes(state.items):
-            paid = state if costs is None or costs == UPDATES else spent(state, costs)
-            if paid is None:
-                yield dropped(name, costs)
-            else:
-                yield from self.with_misses(state, Move(name, paid, A_USER, apply(), costs=costs))
-        if not state.left.delays:
-            yield dropped(BEGIN, DELAYS)
+        affordable, others = self._wishes(state.items, state.left)
+        for name, costs, effect, left in affordable:
+            yield from self.with_misses(state, Move(name, replace(state, left=left), A_USER, effect, costs=costs))
+        yield from others
 
     def possible(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the processes in charge can begin with a cache that is up to date."""
-        syncs: Sequence[Sync] = self.syncs.fresh(state.items)
+        return [sync for sync, _ in self._unblocked(state)]
+
+    def _unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
+        found: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._outcomes(state))
         for delay in state.delays:
             if delay.holder == CURRENT:
-                syncs = [each for each in syncs if not delay.blocks(each.task)]
-        return syncs
+                busy = delay.task  # the scheduler works on one pod at a time
+                found = [each for each in found if each[0].task != busy and not each[0].task.kind == busy.kind == SCHEDULER]
+        return found
+
+    def _outcomes(self, state: State) -> Outcomes:
+        return self._at_first if state.left.faults else self._at_last
+
+    def _fresh_outcomes(self, items: Items, outcomes: Outcomes) -> tuple[tuple[Sync, Outcome], ...]:
+        return tuple([(each, outcomes.of(items, each.effect)) for each in self.syncs.fresh(items)])
 
     def taken(self, move: Move, kept: Delay | None = None) -> Move:
         """Complete a move: apply its effect to `after`. Like `kept`, requests that it has `begun` follow its own writes."""
@@ -137,25 +155,30 @@ class Steps:
         if begun is not None:
             delays, kept = (state.delays, begun) if begun.is_in_flight else ((*state.delays, begun), kept)
             state = State(state.items, delays, _less(state.left, DELAYS), state.past)
-        after, renamings, beyond = self._after(state, effect, kept)
-        return Move(move.name, after, move.task, effect, renamings, move.holder, begun, move.ended, move.costs, beyond)
+        outcome = self._outcomes(state).of(state.items, effect)
+        after, renamings, beyond = self._after(state, effect, outcome, kept, begun is not None)
+        return Move(
+            move.name, after, move.task, effect, renamings, move.holder, begun, move.ended, move.costs, beyond, outcome.removals
+        )
 
     def _after(
-        self, state: State, effect: Effect, kept: Delay | None = None
+        self, state: State, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
     ) -> tuple[State, tuple[Renaming | None, ...], str | None]:
         """Return the state after an effect, the renamings to it, and the bound that it exceeds."""
-        _, delays, left, past, _ = state
-        if self._keeps_counted and not left.faults:
-            effect = self.syncs.without_counted(effect)
-        renaming, same, beyond = effect.renaming, None, None
+        delays, left, past = state.delays, state.left, state.past
+        renaming, same, beyond = outcome.renaming, None, None
         if delays or kept:
-            delays, renaming = states.carried(delays, kept, effect.changed, renaming)
-            delays, same, beyond = self._settled(delays, effect.items)
+            delays, is_touched = states.outdated(delays, effect.changed)
+            delays, renaming = states.carried((*delays, kept) if kept else delays, renaming)
+            if is_touched or kept or has_begun or outcome.removals:
+                delays, beyond = self._live(delays, outcome.items)
+            if delays and outcome.same:
+                delays, same = states.least(delays, outcome.same)
         if effect.successes:
             past = past._replace(successes=past.successes + effect.successes)
         if past.former and not left.delays:
             past = _anonymous(past)
-        return State(effect.items, delays, left, past, effect.breaches), (renaming, same), beyond
+        return State(outcome.items, delays, left, past, effect.breaches), (renaming, same), beyond
 
     def with_misses(
         self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
@@ -169,27 +192,38 @@ class Steps:
             *([FORMER] if MANAGER in state.past.former else []),
             *(self.settings.keepers if state.left.faults else ()),
         )
-        for task, collection, items in self._missable(state.items, move.effect):
+        for task, collection, items in _missable(state.items, move.effect):
             for holder in holders:
                 is_own = holder == move.holder and task == move.task and collection in awaited
                 is_busy = any(each.holder == holder and each.task == task for each in state.delays)
                 if holder != BACKUP and not is_own and not is_busy:
-                    yield self.taken(move._replace(begun=Delay(holder, task, collection, items)), kept)
+                    yield self.taken(replace(move, begun=Delay(holder, task, collection, items)), kept)
         if BACKUP in holders and move.effect and move.effect.exchanges and all(each.holder != BACKUP for each in state.delays):
-            yield self.taken(move._replace(begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
+            yield self.taken(replace(move, begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
 
-    def _settle(self, delays: Delays, items: Items) -> tuple[Delays, Renaming | None, str | None]:
-        """Return the delays that can still change these objects, in their canonical form, and the bound that they exceed."""
+    def _live(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
+        """Return the delays that can still change these objects, and the bound that they exceed. A failure ends a sync."""
         live, beyond = [], None
         for delay in delays:
-            if not delay.is_in_flight:
+            if delay.is_in_flight:
+                requests = tuple(takewhile(partial(self._may_succeed, items), delay.items))
+                live += [delay._replace(items=requests)] if requests else []
+            elif not self._is_spent(delay, items):
                 current = states.in_etcd(items) if delay.holder == BACKUP else concerned(items, delay.task, delay.collection)
                 beyond = LAG if states.missed(delay.items, current) > self.settings.lag else beyond
-            elif reductions.is_futile(delay.items[0], self.syncs.served(items, delay.items[0]).served.code):
-                continue
-            live.append(delay)
-        named, same = states.least(tuple(live), items) if live and self.settings.has_symmetry else (tuple(live), None)
-        return named, same, beyond
+                live.append(delay)
+        return shared(tuple(live)), beyond
+
+    def _may_succeed(self, items: Items, request: Item) -> bool:
+        return not reductions.is_futile(request, self.syncs.served(items, request).served.code)
+
+    def _is_spent(self, delay: Delay, items: Items) -> bool:
+        """Whether a stale cache lets a controller change nothing, and all else that it reads stays as it is."""
+        if SCALINGS in self.settings.allowed or not delay.collection:
+            return False
+        (owner,) = concerned(items, delay.task, delay.task.kind)
+        decides_alone = reductions.decides_alone(delay.collection, owner)
+        return decides_alone and not self.syncs.stale(items, delay.task, delay.collection, delay.items)
 
     def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
         """Yield the moves that use a delay, or end it."""
@@ -211,17 +245,22 @@ class Steps:
                 yield from self.with_misses(state, move(STALE, after, sync.effect), sync.awaited)
         if delay.holder == FORMER or not delay.is_in_flight:
             name = EXIT if delay.is_in_flight else CATCH_UP
-            yield self.taken(move(name, without, self.syncs.effect(state.items, ())))
+            yield self.taken(move(name, without, effect_of()))
 
-    def _prefixes(self, items: Items, sync: Sync) -> list[tuple[Effect, Items]]:
-        """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
-        exchanges, outside = sync.effect.exchanges, sync.effect.outside
-        writes = [number for number, each in enumerate(exchanges) if each.has_changed]
-        requests = [states.postponed(each) for each in exchanges]
-        return [(self.syncs.effect(items, exchanges[:at], outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
+    def _paid(self, items: Items, left: Left) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
+        """Return the operations that the budgets allow, each with what is left then, and the moves that they do not allow."""
+        affordable, others = [], []
+        for name, costs, effect in self._operations(items):
+            if costs is None or costs == UPDATES:
+                affordable.append((name, costs, effect, left))
+            elif getattr(left, costs):
+                affordable.append((name, costs, effect, _less(left, costs)))
+            else:
+                others.append(dropped(name, costs))
+        return tuple(affordable), shared((*others, *([] if left.delays else [dropped(BEGIN, DELAYS)])))
 
-    def _operations(self, items: Items) -> list[tuple[str, str | None, Callable[[], Effect]]]:
-        """Return what users and the network of the nodes can do: the name, the budget, and what computes the effect."""
+    def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
+        """Return what users and the network of the nodes can do: the name, the budget, and the effect."""
         workload, replicas = self.settings.workload, self.settings.replicas
         own, path = workload.own(items).value, workload.resource.path(DEFAULT, NAME)
         pods = [each for each in of(items, "pods") if is_active(each.value)]
@@ -230,16 +269,24 @@ class Steps:
             requests.append(("update", UPDATES, _update(path)))
         counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.size_field]]
         requests += [("scale", SCALINGS, _scaling(path, workload.size_field, each)) for each in counts]
-        found: list[tuple[str, str | None, Callable[[], Effect]]] = [
-            (name, costs, partial(self.syncs.sent, items, request))
+        found: list[tuple[str, str | None, Effect]] = [
+            (name, costs, self.syncs.sent(items, request))
             for name, costs, request in requests
             if costs == UPDATES or costs in self.settings.allowed
         ]
         for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
             outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
             name, costs, change = (RECONNECT, None, (outage, None)) if outage in items else (DISCONNECT, OUTAGES, (None, outage))
-            found.append((name, costs, partial(self.syncs.effect, items, (), (change,))))
+            found.append((name, costs, effect_of((), (change,))))
         return found
+
+
+@cache
+def prefixes(effect: Effect) -> list[tuple[Effect, Items]]:
+    """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
+    writes = [number for number, each in enumerate(effect.exchanges) if each.has_changed]
+    requests = [states.postponed(each) for each in effect.exchanges]
+    return [(effect_of(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
 
 
 @cache
@@ -279,6 +326,7 @@ def _anonymous(past: Past) -> Past:
     return past._replace(former=("leader",))
 
 
+@lru_cache(1 << 16)
 def _missable(items: Items, effect: Effect) -> list[tuple[Task, str, Items]]:
     """Return the tasks and collections whose objects an effect changes, each with these objects before."""
     changed = tuple([one for each in effect.exchanges if each.has_changed for one in (each.before, each.served.after) if one])

@@ -33,10 +33,10 @@ def compacted(items: Sequence[Item]) -> tuple[Items, Renaming]:
 
 
 @cache
-def automorphisms(items: Items) -> list[Renaming]:
+def automorphisms(items: Items) -> tuple[Renaming, ...]:
     """Return the renamings that leave canonical objects as they are, except for the identity."""
     found = [each for each in islice(_renamings(items, _orders), AUTOMORPHISMS_MAX) if [*each] != [*each.values()]]
-    return [each for each in found if renamed(items, each) == items]
+    return tuple([each for each in found if renamed(items, each) == items])
 
 
 def renamed(items: Iterable[Item], renaming: Renaming) -> Items:
@@ -53,7 +53,7 @@ def _renamings(
     for item in sorted(items, key=BY_SHAPE):
         for token in item.tokens:
             shapes.setdefault(token, []).append(item.shape)
-        if item.node:
+        if item.node in shapes:
             places[item.uid] = item.node
     tokens = sorted(shapes)
     first_pod = bisect(tokens, "pod")

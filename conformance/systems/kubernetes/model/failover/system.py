@@ -27,6 +27,7 @@ from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
 OF_CACHES = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
+WITH_SHORTCUTS = (of_faults.NODE, of_faults.RESTORE)
 WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 
 
@@ -114,7 +115,7 @@ def model(
     may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
     keepers = (*([BACKUP] if may_restore else []), *([REPLICA] if _goes_back(on.of(ClientBugs()), fault, masters) else []))
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    steps = Steps(Settings(WORKLOADS[workload], nodes, replicas, lag, symmetry, keepers, allowed), on)
+    steps = Steps(Settings(WORKLOADS[workload], nodes, replicas, lag, symmetry, keepers, allowed, fault in WITH_SHORTCUTS), on)
     cluster, properties = Cluster(steps, Faults(steps, fault, masters, etcd), left), Properties(WORKLOADS[workload], replicas)
     may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
     budgets = (*left._fields, UPDATES)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
+from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of, running_containers
@@ -24,7 +26,7 @@ LEADER, DIVISION = "scheduler", "division"
 
 def _lives(before: State, _move: Move, after: State) -> Explained:
     """A kubelet has no memory, so it restarts before it starts containers. The name of a pod is its identity."""
-    old, new = pods_of(before), pods_of(after)
+    old, new = _pods(before), _pods(after)
     ran, runs = ({(each.node, each.uid) for each in running_containers(state.items)} for state in (before, after))
     pods, gone = old | new, [uid for uid in old if uid not in new]
     orphans = {uid for _, uid in ran | runs} - pods.keys()
@@ -61,7 +63,7 @@ def _lives(before: State, _move: Move, after: State) -> Explained:
 
 def _bindings(before: State, _move: Move, after: State) -> Explained:
     """Each binding is that of a scheduler that has just listed all pods. A node is one unit, which a pod needs for itself."""
-    old, new, nodes = pods_of(before), pods_of(after), _nodes(before)
+    old, new, nodes = _pods(before), _pods(after), _nodes(before)
     pods = old | new
     ended = [{uid for uid, pod in some.items() if has_ended(pod.value)} for some in (old, pods)]
     ended[1] |= old.keys() - new.keys()
@@ -88,6 +90,11 @@ def _bindings(before: State, _move: Move, after: State) -> Explained:
     shares: dict[tuple[str, ...], str] = {(DIVISION, uid): pod.node or nodes[0] for uid, pod in pods.items()}
     own: dict[tuple[str, ...], str] = {(node,): node for node in nodes}
     return Explained(elements, first, calls(), last, {scheduling.node: own, scheduling.share: shares})
+
+
+def _pods(state: State) -> dict[str, Item]:
+    """A pod that only waits for its Job to count it has left its node."""
+    return {uid: pod for uid, pod in pods_of(state).items() if pod.node != SOME_NODE}
 
 
 def _nodes(state: State) -> list[str]:

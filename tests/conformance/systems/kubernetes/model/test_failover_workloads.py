@@ -12,15 +12,22 @@ import pytest
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.explore.explorer import Broken, Exploration
+from kubeproof.conformance.explore.graph import Way
+from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.scenarios.recorded import sentences
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.model.failover import model, reductions, server, syncs
+from kubeproof.conformance.systems.kubernetes.model.failover import model, reductions, scopes, server, syncs, system
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
+from kubeproof.impl.controllers.job import is_finished
+from kubeproof.impl.controllers.pods import is_active
+from kubeproof.impl.node import kubelet
 
 
 def explored(**settings: Any) -> WholeExploration:
@@ -78,17 +85,19 @@ def test_symmetry_changes_no_shortest_path() -> None:
         pytest.param({"workload": "job", "fault": "restore", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "statefulset", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "deployment", "fault": "pause"}, marks=pytest.mark.slow),
+        {"workload": "deployment", "fault": "none", "nodes": 1},
     ],
 )
 def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    without_counted = reductions.without_counted
+    without_counted, without_availability = reductions.without_counted, reductions.without_availability
+    monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
 
     def outcome() -> tuple[object, set[object], int]:
         server._item_of.cache_clear()
         syncs.concerned.cache_clear()
         found = explored(**settings, lag=9)
         states = {step.state for _, _, _, step in found.taken_steps() if isinstance(step.state, State)}
-        shapes = {tuple(sorted(item.shape for item in without_counted([*each.items]))) for each in states}
+        shapes = {tuple(sorted(without_availability(item).shape for item in without_counted([*each.items]))) for each in states}
         return found.witnessed, {*shapes}, len(states)
 
     with monkeypatch.context() as patched:
@@ -96,10 +105,91 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
         patched.setattr(reductions, "matters_in_a_cache", lambda _: True)
         patched.setattr(reductions, "essential", lambda body: body)
         patched.setattr(reductions, "is_futile", lambda *_: False)
+        patched.setattr(reductions, "decides_alone", lambda *_: False)
+        patched.setattr(reductions, "without_availability", lambda item: item)
         *plain, many = outcome()
     *reduced, few = outcome()
     assert reduced == plain
     assert few < many
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"workload": "replicaset", "fault": "node", "deletions": 1},
+        {"workload": "job", "fault": "restore", "deletions": 1},
+        pytest.param({"workload": "job", "fault": "node", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "node", "replicas": 2, "delays": 0}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "fault": "node"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "fault": "restore", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "replicaset", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "replicaset", "fault": "node", "scalings": 1}, marks=pytest.mark.slow),
+    ],
+)
+def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Compared are the hazards, the final states, and all others in which nothing is delayed, and no pod or Job is ending."""
+
+    def is_ending(item: Item) -> bool:
+        if item.collection == "jobs":
+            return "conditions" in item.value["status"] and not is_finished(item.value)
+        return not is_active(item.value) if item.collection == "pods" else "exitCode" in item.value.get("status", ())
+
+    def outcome() -> tuple[object, object, set[object], set[object], int]:
+        found = explored(**settings, lag=9)
+        steps: list[Any] = [*found.taken_steps()]
+        states = {step.state for _, _, _, step in steps}
+        final = states - {state for _, state, event, _ in steps if event.costs is None}
+        calm = [each for each in states if not each.delays and not any(map(is_ending, each.items))]
+        seen = [{(*sorted(item.shape for item in each.items), each.past) for each in some} for some in (final, calm)]
+        assert all(seen)
+        return found.witnessed.keys(), found.applies, {*seen[0]}, {*seen[1]}, len(states)
+
+    *reduced, few = outcome()
+    monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
+    *plain, many = outcome()
+    assert reduced == plain
+    assert few < many
+
+
+def test_a_kubelet_that_stops_no_pod_is_found_with_shortcuts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(kubelet, "stop", lambda known, *_: known)
+    with pytest.raises(Broken, match="no_lost_pod"):
+        explored(fault="node", delays=0)
+
+
+def test_a_controller_that_creates_too_many_pods_is_found_with_shortcuts() -> None:
+    assert "more_pods" in explored(fault="restore", nodes=1, bugs=["own_writes_not_awaited"]).witnessed
+
+
+def test_a_step_names_the_removal_that_follows_it() -> None:
+    made = model(workload="replicaset", fault="node", delays=0, deletions=1)
+    state, way = first_state(made), Way()
+    for name in ("sync", "sync", "sync", "delete pod"):
+        way.append(next(each for each in successors(made, state) if each[0].name == name))
+        state = way[-1][1]
+    removal = "; then the kubelet on node-0 stops the containers of pod web-1"
+    assert sentences(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"workload": "statefulset", "fault": "node", "delays": 0},
+        pytest.param({"workload": "job", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "fault": "restore"}, marks=pytest.mark.slow),
+    ],
+)
+def test_components_need_no_more_than_they_are_shown(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
+
+    def steps() -> set[object]:
+        return {(state, step.state) for _, state, _, step in explored(**settings).taken_steps()}
+
+    found = steps()
+    for name in ("of_workloads", "of_cluster", "of_control_plane", "of_node"):
+        monkeypatch.setattr(scopes, name, lambda items, *_: items)
+    assert steps() == found
 
 
 def test_an_old_backup_does_not_keep_a_workload_from_converging() -> None:
