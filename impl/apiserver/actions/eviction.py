@@ -15,7 +15,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.pod_conditions import set_condition
 from kubeproof.impl.apiserver.registry.pod_disruption_budget import POD_DISRUPTION_BUDGET, set_allowance
-from kubeproof.impl.apiserver.storage import ListOptions, Operation, PreconditionFailed
+from kubeproof.impl.apiserver.storage import ListOptions, NotFound, Operation, PreconditionFailed
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.writes import read
 
@@ -69,7 +69,7 @@ def _ask_budget(pod: Object, target: Target, context: Context) -> Operation[None
         set_allowance(changed, status["disruptionsAllowed"] - 1, context.now)
         try:
             yield from storage.replace(_budgets(target.namespace, budget["metadata"]["name"]).key, changed, budget)
-        except PreconditionFailed:
+        except (PreconditionFailed, NotFound):
             continue
         return
 
@@ -131,5 +131,5 @@ def _announce(target: Target, options: DeleteOptions, now: str) -> Operation[Obj
         set_condition(status, EVICTED, now)
         try:
             return (yield from storage.replace(target.key, pod | {"status": status}, pod))
-        except PreconditionFailed:
+        except (PreconditionFailed, NotFound):
             continue
