@@ -3,4 +3,4 @@ system: scripted
 options: {script: containers}
 expected: holds
 distinct:
-  - {size: {}, states: 77}
+  - {size: {}, states: 247}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: unsuited-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 29}
+  - {size: {}, states: 34}

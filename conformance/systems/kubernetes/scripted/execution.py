@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import (
     CLOUD,
     CONVERGED,
     FORBIDDEN,
+    RESPONSE,
     WRITE,
     History,
     Objects,
@@ -33,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Decide,
     Delay,
     Fail,
+    Interrupt,
     Script,
     Send,
     Wait,
@@ -128,10 +130,10 @@ class Execution:
         self._kinds, self._faults, self._points = kinds, deque(faults), 0
         self._actions = deque(script.setup if setup is None else script.actions)
         self._rules = () if setup is None else script.rules
+        self._rivals: list[Send | None] = []
+        """What comes before each further access of the request that is being interrupted."""
         self.history = self._history(setup)
-        self._api: Api = Api(
-            self.history, script.access, setup._api.transactions if setup else (), self._before_access, self._written
-        )
+        self._api: Api = Api(self.history, script, setup._api.transactions if setup else (), self._before_access, self._written)
         self._starts = starts(script, self.history)
         self._processes: dict[str, Running] = {}
         self._connections: dict[str, list[Connection]] = {}
@@ -171,6 +173,10 @@ class Execution:
             case Send():
                 for make in action.requests:
                     self._send_as_user(make(self.history.objects), is_forbidden=action.is_forbidden)
+            case Interrupt():
+                self._rivals = [*map(action.rivals.get, range(max(action.rivals) + 1))]
+                self._act(action.request)
+                self._rivals = []
             case Wait():
                 self._note("wait", f"{action.seconds:g} s begin to pass")
                 self._pass(action.seconds)
@@ -201,13 +207,14 @@ class Execution:
         transactions = len(self._api.transactions)
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
-        if response.code >= 400 or is_forbidden:
+        self.history.responses += (response.body,)
+        if response.code >= 400 or is_forbidden or any(RESPONSE in rule.kinds for rule in self._rules):
             said = sentences.of_request(request, response)
-            assert said is not None
+            sentence = sentences.sentence("user", [said]) if said else f"user reads {request.url} with status {response.code}"
             assert not self._is_setup, response.body["message"]
-            outcome = Outcome(request, response.code, len(self._api.transactions) > transactions)
+            outcome = Outcome(request, response.code, len(self._api.transactions) > transactions, response.body)
             name = "rejection" if response.code >= 400 else "acceptance"
-            self._note(name, sentences.sentence("user", [said]), FORBIDDEN * is_forbidden, outcome)
+            self._note(name, sentence, FORBIDDEN if is_forbidden else RESPONSE, outcome)
 
     def _recover(self, connections: Sequence[Connection]) -> None:
         for connection in connections:
@@ -326,6 +333,11 @@ class Execution:
         return result
 
     def _before_access(self, request: Request) -> None:
+        if self._rivals:
+            (rival, *later), self._rivals = self._rivals, []
+            if rival:
+                self._act(rival)
+            self._rivals = later
         if self._kinds:
             stored = f"the API server accesses the store for {request.method} {request.path} of {actor_of(request)}"
             self._may_race(request.headers["user-agent"], _subject(request), stored)

@@ -18,6 +18,8 @@ from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.node import Machine
 
 DEFAULT = "default"
+RESPONSE = "response"
+"""Rules about it are checked on the Outcome of each request of the user that is not forbidden."""
 CLOUD, CONVERGED, FORBIDDEN = "cloud", "converged", "forbidden"
 """What rules are checked on, besides the writes of a kind: a change in the cloud, the state in which nothing is due, and the
 Outcome of a request that must not change anything."""
@@ -77,6 +79,7 @@ class Write(NamedTuple):
     old: Object | None
     new: Object | None
     request: Request
+    revision: int = 0
 
     @property
     def value(self) -> Object:
@@ -102,11 +105,12 @@ class Write(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """A request, with the status code of its response, and whether it has changed the store."""
+    """A request, with the status code and the body of its response, and whether it has changed the store."""
 
     request: Request
     code: int
     has_written: bool
+    body: Any
 
 
 @dataclass(slots=True)
@@ -123,10 +127,14 @@ class History:
     writes: list[tuple[Write, float]] = field(default_factory=list)
     views: dict[str, View] = field(default_factory=dict)
     """The cache of each controller manager."""
+    responses: tuple[Any, ...] = ()
+    """The bodies of the responses to the user."""
     observed: int = 0
     """The number of the latest state that all caches have had."""
     read: int = 0
     """The number of the state at the actor's first request in its present pass."""
+    is_cache_behind: bool = False
+    """Whether writes do not reach the watch cache of the API server."""
 
     @property
     def objects(self) -> Objects:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, H
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.webhook_calls import Call, Result
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.cloud import Cloud
@@ -20,6 +21,7 @@ from kubeproof.impl.scheduler.configuration import Configuration
 CLUSTER_WIDE = (
     *("nodes", "namespaces", "persistentvolumes", "storageclasses", "priorityclasses", "clusterroles"),
     *("csinodes", "csidrivers", "volumeattachments", "runtimeclasses", "clusterrolebindings", "customresourcedefinitions"),
+    *("mutatingwebhookconfigurations", "validatingwebhookconfigurations", "certificatesigningrequests"),
     *(f"{kind}admission{plural}" for kind in ("validating", "mutating") for plural in ("policies", "policybindings")),
 )
 Name = str | Callable[[Objects], str]
@@ -37,6 +39,14 @@ class Send(Action):
     requests: tuple[Callable[[Objects], Request], ...]
     may_race: bool = False
     is_forbidden: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Interrupt(Action):
+    """A request, and the rivals that come after so many of its accesses to the store, unless that access is its last."""
+
+    request: Send
+    rivals: Mapping[int, Send]
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +114,8 @@ class Script(NamedTuple):
     """Faults happen only at watches of and requests about these kinds or subresources (`jobs/status`). Empty means all."""
     access: Access = OPEN
     """With RBAC, each execution takes longer to start, as the store has the built-in roles."""
+    webhooks: Callable[[Call], Result] | None = None
+    """Stands in for all webhooks: no call leaves the process."""
 
 
 def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:
@@ -152,9 +164,14 @@ def forbidden(*sends: Send) -> Send:
 
 def as_user(name: str, *sends: Send) -> Send:
     """Return requests of a user who has only the permissions that roles grant."""
+    return with_headers({"impersonate-user": name}, *sends)
+
+
+def with_headers(headers: Mapping[str, str], *sends: Send) -> Send:
+    """Return requests that have further headers."""
 
     def request(make: Callable[[Objects], Request], objects: Objects) -> Request:
         made = make(objects)
-        return made._replace(headers={**made.headers, "impersonate-user": name})
+        return made._replace(headers={**made.headers, **headers})
 
     return Send(tuple([partial(request, make) for make in together(*sends).requests]))

@@ -5,23 +5,27 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Sequence
 from random import Random
+from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write
+from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver import storage
-from kubeproof.impl.apiserver.access import Access
+from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.bootstrap import bootstrap
 from kubeproof.impl.apiserver.bugs import NO_BUGS
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.webhook_calls import Calls, Webhooks
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.store import Server, StoreError
+from kubeproof.impl.store import Server
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import Request as StoreRequest
-from kubeproof.impl.store.requests import Response as StoreResponse
 
 BOOTSTRAP = Request("POST", "", headers={"user-agent": "kube-apiserver"})
+REPAIR = BOOTSTRAP._replace(path="/repair")
+"""Stands for a run of the loop that frees unused cluster IPs and node ports."""
 
 
 def actor_of(request: Request) -> str:
@@ -40,7 +44,7 @@ class Api:
     def __init__(
         self,
         history: History,
-        access: Access,
+        script: Script,
         transactions: Sequence[StoreRequest],
         before_access: Callable[[Request], None],
         after_write: Callable[[Write], None],
@@ -52,7 +56,9 @@ class Api:
         for transaction in transactions:
             self._store.do(transaction, 0)
         caches = storage.run(storage.WatchCaches.start(bugs=NO_BUGS), lambda request: self._store.do(request, 0).answer)
-        self._server = ApiServer(caches, bugs=NO_BUGS, access=access)
+        self._server = ApiServer(caches, bugs=NO_BUGS, access=script.access)
+        self._webhooks = script.webhooks
+        self._unobserved: list[Event] = []
 
     def bootstrap(self) -> None:
         """Create the objects that every cluster has."""
@@ -60,18 +66,33 @@ class Api:
 
     def handle(self, request: Request) -> Response:
         """Serve a request."""
+        self._observe()
+        if request is REPAIR:
+            storage.run(repair(self._context()), lambda asked: self._respond(request, asked))
+            return Response(200, {})
         return storage.run(self._server.handle(request, self._context()), lambda asked: self._respond(request, asked))
 
     def _context(self) -> Context:
-        return Context(timestamp(self._history.now), self._random, libraries=LIBRARIES)
+        webhooks = Webhooks.CALLED if self._webhooks else Webhooks.SKIPPED
+        return Context(timestamp(self._history.now), self._random, libraries=LIBRARIES, webhooks=webhooks)
 
-    def _respond(self, request: Request, asked: StoreRequest) -> StoreResponse | StoreError:
+    def _observe(self) -> None:
+        if self._unobserved and not self._history.is_cache_behind:
+            events, self._unobserved = self._unobserved, []
+            self._server.caches.observe(events, self._store.store.revision)
+
+    def _respond(self, request: Request, asked: StoreRequest | Calls) -> Any:
+        """Return the response or the error of the store, or the results of webhooks."""
+        if isinstance(asked, Calls):
+            assert self._webhooks is not None
+            return [*map(self._webhooks, asked)]
         if request.method != "GET":
             self._before_access(request)
         applied = self._store.do(asked, 0)
         if applied.events:
             self.transactions.append(asked)
-            self._server.caches.observe(applied.events, self._store.store.revision)
+            self._unobserved += applied.events
+            self._observe()
         for event in applied.events:
             if write := self._write(request, event):
                 self._history.add(write)
@@ -80,8 +101,8 @@ class Api:
 
     def _write(self, request: Request, event: Event) -> Write | None:
         """Return the change of an object. The records of allocated addresses are no objects."""
-        path = event.kv.key.decode().split("/")[2:]
-        kind, *namespace, name = path[1:] if "." in path[0] else path  # the keys of some kinds begin with their API group
+        _, _, folder, *namespace, name = event.kv.key.decode().split("/")
+        kind = folder.partition(".")[0]  # that of a custom kind ends with its API group
         old = self._history.objects.get(kind, name, "".join(namespace))
         new = None if event.type is EventType.DELETE else json.loads(event.kv.value)
         if new is not None:
@@ -89,4 +110,4 @@ class Api:
                 return None
             new["metadata"]["resourceVersion"] = str(event.kv.mod_revision)
             new["metadata"].pop("managedFields", None)
-        return Write(actor_of(request), kind, old, new, request) if old or new else None
+        return Write(actor_of(request), kind, old, new, request, event.kv.mod_revision) if old or new else None

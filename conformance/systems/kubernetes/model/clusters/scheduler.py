@@ -108,6 +108,12 @@ def changed_pod(bugs: Bugs) -> Cluster:
     return Cluster(ROOM, {"scheduler": scheduler(bugs, ticks=False), "user": user}, setup)
 
 
+def replaced_pod(bugs: Bugs) -> Cluster:
+    """A pod is replaced by one of the same name while it is being bound."""
+    user = User((remove(PODS, "first"), new_pod("first"), new_pod("second")))
+    return Cluster(ROOM, {"scheduler": scheduler(bugs, ticks=False), "user": user}, (ACCOUNT, new_node("a"), new_pod("first")))
+
+
 def two_profiles(bugs: Bugs) -> Cluster:
     """Two pods name two profiles of a scheduler."""
     setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second", schedulerName="other")
@@ -134,6 +140,7 @@ CLUSTERS: Clusters = {
     "unknown-binding": unknown_binding,
     "late-binding": late_binding,
     "changed-pod": changed_pod,
+    "namesake": replaced_pod,
     "two-profiles": two_profiles,
     "two-schedulers": two_schedulers,
     "one-scheduler": lambda bugs: two_schedulers(bugs, others=0),

@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     at,
     has,
     has_ended,
+    is_active,
     is_deleted,
     items,
     name,
@@ -43,7 +44,8 @@ def _exit_code(status: Object, state: str = "state") -> int | None:
     return code
 
 
-def _is_sidecar(container: Object) -> bool:
+def is_sidecar(container: Object) -> bool:
+    """Whether an init container runs beside the others."""
     return container.get("restartPolicy") == "Always"
 
 
@@ -75,7 +77,8 @@ def containers_start_in_order(write: Write, history: History) -> bool | None:
         return None
     statuses, running = items(pod, "status", "initContainerStatuses"), _running(history, pod)
     for number, (init, status) in enumerate(zip(inits, statuses, strict=True)):
-        is_passed = status["started"] or _exit_code(status) is not None if _is_sidecar(init) else _exit_code(status) == 0
+        has_run = _exit_code(status) is not None or _exit_code(status, "lastState") is not None
+        is_passed = status["started"] or (has_run and init["image"] != "hangs") if is_sidecar(init) else _exit_code(status) == 0
         if not is_passed and running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}:
             return False
     return True
@@ -83,12 +86,16 @@ def containers_start_in_order(write: Write, history: History) -> bool | None:
 
 @on("pods")
 def restarts_follow_the_policy(write: Write, _history: History) -> bool | None:
-    """A container is restarted only as the restartPolicy says."""
-    restarted = [status for status in items(write.value, "status", "containerStatuses") if status["restartCount"]]
-    if not restarted:
-        return None
-    policy = write.value["spec"]["restartPolicy"]
-    return policy == "Always" or (policy == "OnFailure" and all(_exit_code(status, "lastState") for status in restarted))
+    """A container is restarted only as the restartPolicy says. An init container that has succeeded does not run again."""
+    pod = write.value
+    policy, sidecars = (
+        pod["spec"]["restartPolicy"],
+        [init["name"] for init in items(pod, "spec", "initContainers") if is_sidecar(init)],
+    )
+    limited = [status for status in items(pod, "status", "initContainerStatuses") if status["name"] not in sidecars]
+    limited += items(pod, "status", "containerStatuses") if policy != "Always" else []
+    restarted = [status for status in limited if status["restartCount"]]
+    return policy != "Never" and all(_exit_code(status, "lastState") for status in restarted) if restarted else None
 
 
 @on("pods")
@@ -97,7 +104,7 @@ def ready_pods_serve(write: Write, history: History) -> bool | None:
     pod = write.value
     if write.actor != KUBELET or not has(pod, "Ready"):
         return None
-    serving = [*pod["spec"]["containers"], *filter(_is_sidecar, items(pod, "spec", "initContainers"))]
+    serving = [*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))]
     delays = [at(container, "readinessProbe", "initialDelaySeconds") or 0 for container in serving]
     has_waited = seconds(pod["status"]["startTime"]) + max(delays) <= history.now
     are_open = all(has(pod, gate["conditionType"]) for gate in items(pod, "spec", "readinessGates"))
@@ -118,10 +125,11 @@ def pods_end_for_a_reason(write: Write, history: History) -> bool | None:
         return all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod))
     has_failure = any(map(_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
     is_killed = any(status["image"] == "app" and _exit_code(status) for status in pod["status"]["containerStatuses"])
-    return is_deleted(pod) or _is_overdue(pod, history.now) or (policy == "Never" and has_failure and not is_killed)
+    return is_deleted(pod) or is_overdue(pod, history.now) or (policy == "Never" and has_failure and not is_killed)
 
 
-def _is_overdue(pod: Object, now: float) -> bool:
+def is_overdue(pod: Object, now: float) -> bool:
+    """Whether a pod has passed its activeDeadlineSeconds."""
     return bool(seconds(pod["status"]["startTime"]) + pod["spec"].get("activeDeadlineSeconds", inf) <= now)
 
 
@@ -134,6 +142,6 @@ def pod_addresses_are_unique(write: Write, history: History) -> bool | None:
 
 @converged
 def no_container_is_left(history: History) -> bool:
-    """No container runs for a pod that is deleted, or has passed its deadline."""
+    """No container runs for a pod that is deleted, has ended, or has passed its deadline."""
     pods = [history.objects.with_uid("pods", uid(pod)) for pod in _with_containers(history)]
-    return all(pod is not None and not is_deleted(pod) and not _is_overdue(pod, history.now) for pod in pods)
+    return all(pod is not None and is_active(pod) and not is_overdue(pod, history.now) for pod in pods)

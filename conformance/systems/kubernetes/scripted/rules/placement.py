@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from fractions import Fraction
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import (
@@ -41,7 +42,8 @@ def is_binding(write: Write) -> bool:
 
 def placed(objects: Objects, besides: Object) -> list[Object]:
     """Return the other pods that occupy a node."""
-    return [pod for pod in objects.all("pods") if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
+    others = [pod for pod in objects.all("pods") if not has_ended(pod) and uid(pod) != uid(besides)]
+    return [pod for pod in others if objects.get("nodes", node_of(pod))]
 
 
 def _neighbours(pod: Object, node: Object, objects: Objects) -> list[Object]:
@@ -143,13 +145,20 @@ def affinity_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
     return all(any(share_a_domain(term["topologyKey"], node, its) for its in nodes) for term in terms)
 
 
+def _counts(constraint: Object, pod: Object, node: Object, objects: Objects) -> bool:
+    """Whether the policies of a spread constraint let a node count."""
+    is_selected = constraint.get("nodeAffinityPolicy") == "Ignore" or nodes_are_selected(pod, node, objects)
+    are_tolerated = all(tolerations(pod, taint) for taint in taints(node, "NoSchedule", "NoExecute"))
+    return is_selected and (are_tolerated or constraint.get("nodeTaintsPolicy") != "Honor")
+
+
 def skew_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
     """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one."""
     for constraint in items(pod, "spec", "topologySpreadConstraints"):
         key, selector = constraint["topologyKey"], constraint["labelSelector"]
         if constraint["whenUnsatisfiable"] != "DoNotSchedule":
             continue
-        eligible = [other for other in objects.all("nodes") if key in labels(other) and nodes_are_selected(pod, other, objects)]
+        eligible = [other for other in objects.all("nodes") if key in labels(other) and _counts(constraint, pod, other, objects)]
         counts = Counter(dict.fromkeys([labels(other)[key] for other in eligible], 0))
         for other in eligible:
             peers = [peer for peer in _neighbours(pod, other, objects) if namespace(peer) == namespace(pod)]
@@ -202,6 +211,16 @@ def bindings(*filters: Filter) -> list[Rule]:
     return [*map(_rule, filters)]
 
 
+def without_lag(rule: Rule) -> Rule:
+    """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
+
+    def holds(cause: object, history: History) -> bool | None:
+        last = next(number for number in range(len(history.writes), 0, -1) if history.writes[number - 1][0].actor == "user")
+        return rule.holds(cause, replace(history, observed=last))
+
+    return rule._replace(holds=holds)
+
+
 def _is_ours(pod: Object) -> bool:
     return pod["spec"]["schedulerName"] == "default-scheduler" and not pod["spec"].get("schedulingGates")
 
@@ -228,7 +247,7 @@ def nominations_are_respected(write: Write, history: History) -> bool | None:
 def pods_that_fit_are_bound(history: History) -> bool:
     """No pod is pending while a node passes all filters for it."""
     objects = history.objects
-    pending = [pod for pod in objects.all("pods") if not node_of(pod) and _is_ours(pod)]
+    pending = [pod for pod in objects.all("pods") if not node_of(pod) and not has_ended(pod) and _is_ours(pod)]
     return not any(all(allows(pod, node, objects) for allows in FILTERS) for pod in pending for node in objects.all("nodes"))
 
 

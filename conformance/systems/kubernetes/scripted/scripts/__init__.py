@@ -3,8 +3,12 @@
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import (
     api,
     autoscalers,
+    churn,
     cloud,
+    collisions,
     deployments,
+    extensions,
+    guards,
     identities,
     jobs,
     kubelets,
@@ -19,7 +23,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import (
 )
 
 MODULES = (
-    *(api, restrictions, replica_sets, autoscalers, deployments, identities, jobs, workload_walks),
-    *(readiness, ownership, nodes, kubelets, volumes, cloud, scheduler),
+    *(api, collisions, restrictions, guards, extensions),
+    *(replica_sets, autoscalers, deployments, identities, jobs, workload_walks),
+    *(readiness, ownership, nodes, kubelets, volumes, cloud, scheduler, churn),
 )
 SCRIPTS = {script.__name__.replace("_", "-"): script for module in MODULES for script in module.SCRIPTS}

@@ -26,11 +26,13 @@ from kubeproof.impl.controllers.resource_quota import resource_quota
 ATOMIC = api.preconditions_are_kept, api.no_update_is_lost, api.deletions_wait
 
 
-def _label(resource: Resource, name: str, key: str) -> Send:
+def label(resource: Resource, name: str, key: str) -> Send:
+    """Return a patch that adds a label."""
     return patch(resource, name, metadata={"labels": {key: "yes"}})
 
 
-def _named(resource: Resource, name: str, *fields: str) -> dict[str, Any]:
+def named(resource: Resource, name: str, *fields: str) -> dict[str, Any]:
+    """Return preconditions: these fields of the metadata, as they are when a request is sent."""
     return {field: metadata_of(resource, name, field) for field in fields}
 
 
@@ -40,24 +42,24 @@ def updates() -> Script:
     again = delete(CONFIG_MAPS, "map"), new
     applied = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "map"}, "data": {"c": "3"}}
     changes = (
-        send("PUT", CONFIG_MAPS, "map", {"metadata": {"name": "map"} | _named(CONFIG_MAPS, "map", "resourceVersion")}),
+        send("PUT", CONFIG_MAPS, "map", {"metadata": {"name": "map"} | named(CONFIG_MAPS, "map", "resourceVersion")}),
         patch(CONFIG_MAPS, "map", data={"a": "1"}),
         send("PATCH", CONFIG_MAPS, "map", [{"op": "add", "path": "/data/b", "value": "2"}], "", "application/json-patch+json"),
         send("PATCH", CONFIG_MAPS, "map", applied, "?fieldManager=user", "application/apply-patch+yaml"),
-        patch(CONFIG_MAPS, "map", metadata=_named(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
-        delete(CONFIG_MAPS, "map", preconditions=_named(CONFIG_MAPS, "map", "resourceVersion")),
+        patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
+        delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "resourceVersion")),
     )
     actions = [
         *(
             action
             for number, change in enumerate(changes)
-            for action in (change, racing(_label(CONFIG_MAPS, "map", f"l{number}")))
+            for action in (change, racing(label(CONFIG_MAPS, "map", f"l{number}")))
         ),
         *(new, racing(new)),
-        *(patch(CONFIG_MAPS, "map", metadata=_named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
-        *(delete(CONFIG_MAPS, "map", preconditions=_named(CONFIG_MAPS, "map", "uid")), racing(*again), new),
+        *(patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
+        *(delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "uid")), racing(*again), new),
         *(delete(CONFIG_MAPS, "map"), racing(patch(CONFIG_MAPS, "map", metadata=HOLD))),
-        *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(_label(CONFIG_MAPS, "map", "last"))),
+        *(patch(CONFIG_MAPS, "map", metadata={"finalizers": None}), racing(label(CONFIG_MAPS, "map", "last"))),
     ]
     return Script(ATOMIC, [create(CONFIG_MAPS, "map", data={"first": "0"})], actions)
 
@@ -66,10 +68,10 @@ def subresources() -> Script:
     """Bindings, evictions, scaling, reports and graceful deletions meet each other, and the replacement of their pod."""
 
     def bind(name: str, node: str) -> Send:
-        body = {"metadata": {"name": name} | _named(PODS, name, "uid"), "target": {"name": node}}
+        body = {"metadata": {"name": name} | named(PODS, name, "uid"), "target": {"name": node}}
         return send("POST", PODS, name, body, "/binding")
 
-    eviction = {"metadata": {"name": "one"}, "deleteOptions": {"preconditions": _named(PODS, "one", "uid")}}
+    eviction = {"metadata": {"name": "one"}, "deleteOptions": {"preconditions": named(PODS, "one", "uid")}}
     setup = [ACCOUNT, *map(pod, ("one", "two", "three")), pod("gated", schedulingGates=[{"name": "wait"}])]
     setup += [pod("held", metadata=HOLD), workload(REPLICA_SETS)]
     actions = [
@@ -77,7 +79,7 @@ def subresources() -> Script:
         *(bind("two", "a"), racing(remove("two"), pod("two"))),
         *(bind("held", "a"), racing(delete(PODS, "held")), bind("gated", "a")),
         *(delete(PODS, "three"), racing(bind("three", "a"))),
-        *(report("one"), racing(_label(PODS, "one", "first"))),
+        *(report("one"), racing(label(PODS, "one", "first"))),
         patch(PODS, "one", spec={"nodeName": "c"}),
         patch(PODS, "one", spec={"activeDeadlineSeconds": 5}, status={"message": "only the status changes"}),
         *(send("POST", PODS, "one", eviction, "/eviction"), racing(remove("one"), pod("one", nodeName="a"))),
@@ -87,7 +89,7 @@ def subresources() -> Script:
             patch(PODS, "one", metadata=HOLD),
         ),
         send("PATCH", REPLICA_SETS, "web", {"spec": {"replicas": 3}}, "/scale", "application/merge-patch+json"),
-        racing(_label(REPLICA_SETS, "web", "first")),
+        racing(label(REPLICA_SETS, "web", "first")),
         *(remove("held"), patch(PODS, "held", metadata={"finalizers": None})),
     ]
     return Script([*ATOMIC, api.bound_once, api.status_and_spec_are_apart], setup, actions)

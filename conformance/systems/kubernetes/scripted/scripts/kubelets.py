@@ -2,21 +2,59 @@
 
 from __future__ import annotations
 
+from itertools import product
+from math import inf
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, container, node, pod, remove
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, container, node, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.rules import containers as rules
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, Wait, delete, patch, racing, together
-from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.conformance.systems.kubernetes.scripted.rules import reports
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Change,
+    Converge,
+    Script,
+    Send,
+    Wait,
+    delete,
+    patch,
+    racing,
+    send,
+    together,
+)
+from kubeproof.impl.client.requests import LEASES, NODES, PODS
+from kubeproof.impl.node.images import Behaviour, by_name
+from kubeproof.impl.node.machine import CAPACITY
 
 RULES = rules.containers_end_first, rules.machines_have_capacity, rules.pod_addresses_are_unique
+OF_CONTAINERS = (
+    *(rules.containers_end_first, rules.containers_start_in_order, rules.restarts_follow_the_policy, rules.ready_pods_serve),
+    *(rules.pods_end_for_a_reason, rules.no_container_is_left, reports.pods_are_reported_truly, reports.ends_are_final),
+    *(reports.containers_end_for_a_reason, reports.probes_come_first),
+)
+JSON_PATCH = "application/json-patch+json"
+SIDECAR = {"restartPolicy": "Always"}
 
 
 def _running(name: str, *images: str, **spec: Any) -> Send:
     return pod(
         name, **{"nodeName": "a", "containers": [container(image, f"c{number}") for number, image in enumerate(images)]} | spec
     )
+
+
+def _probed(image: str, probe: str, **timing: int) -> Object:
+    return container(image, "probed") | {probe: {"exec": {"command": ["true"]}} | timing}
+
+
+def _machine(sentence: str, **attributes: Any) -> Change:
+    """Return a change of the machine of the node `a`."""
+
+    def apply(history: History) -> None:
+        vars(history.machines["a"]).update(attributes)
+
+    return Change(f"the machine {sentence}", apply)
 
 
 def kubelet() -> Script:
@@ -37,10 +75,17 @@ def unsuited_pods() -> Script:
     """Pods come to a node whose host port is taken, which they do not select or tolerate, and which has enough pods."""
     listening = [container() | {"ports": [{"containerPort": 80, "hostPort": 80}]}]
     tolerant = [{"operator": "Exists"}]
-    setup = ACCOUNT, node("a", allocatable={"pods": "3"}), _running("first", containers=listening, tolerations=tolerant)
+    elsewhere = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
+    gpus = container() | {"resources": {"limits": {"example.com/gpu": "2"}}}
+    setup = (
+        ACCOUNT,
+        node("a", allocatable={"pods": "3", "example.com/gpu": "1"}),
+        _running("first", containers=listening, tolerations=tolerant),
+    )
     actions = [
         together(_running("port", containers=listening), _running("selective", "app", nodeSelector={"disk": "fast"})),
-        _running("memory", containers=[container(memory="5Gi")]),
+        together(_running("memory", containers=[container(memory="5Gi")]), _running("gpus", containers=[gpus])),
+        _running("affine", "app", affinity={"nodeAffinity": {REQUIRED: elsewhere}}),
         *(patch(NODES, "a", spec={"taints": [{"key": "x", "effect": "NoExecute"}]}), _running("intolerant", "app")),
         *(_running(name, "app", tolerations=tolerant) for name in ("second", "third", "fourth")),
         *(together(remove("first"), _running("early", containers=listening, tolerations=tolerant)), Converge(15)),
@@ -49,46 +94,89 @@ def unsuited_pods() -> Script:
 
 
 def containers() -> Script:
-    """Containers succeed, fail and hang under each restartPolicy, after init containers and sidecars, with probes and gates."""
+    """Containers succeed, fail and hang under each restartPolicy, after init containers and sidecars. Then all are deleted."""
+    inits = {
+        "prepared": [container("done", "one"), container("done", "two")],
+        "unprepared": [container("done", "one"), container("fails", "two")],
+        "waiting": [container("pending", "one")],
+        "helped": [container("app", "one") | SIDECAR, container("done", "two")],
+        "abandoned": [container("app", "one") | SIDECAR, container("fails", "two")],
+        "interrupted": [container("done", "one") | SIDECAR],
+    }
+    images = "done", "fails", "done-fails", "done-app", "fails-app", "app-pending"
+    policies = "Always", "OnFailure", "Never"
+    specs: dict[str, tuple[list[str], str, list[Object]]]
+    specs = {f"{name}-{policy.lower()}": (name.split("-"), policy, []) for name, policy in product(images, policies)}
+    for (name, its_inits), (image, policy) in product(inits.items(), (("app", "Always"), ("done", "Never"))):
+        specs[f"{name}-{image}"] = [image], policy, its_inits
+    pods = [_running(name, *its, restartPolicy=policy, initContainers=first) for name, (its, policy, first) in specs.items()]
+    actions = together(*pods), Converge(1), Converge(13), together(*(delete(PODS, name) for name in specs)), Converge(2)
+    setup = ACCOUNT, node("a", allocatable={"pods": "99"})
+    return Script(OF_CONTAINERS, setup, actions, kubelets="a")
 
-    def probed(image: str, probe: str, **timing: int) -> Object:
-        return container(image, "probed") | {probe: {"exec": {"command": ["true"]}} | timing}
 
-    def after(name: str, policy: str, *inits: Object) -> Send:
-        return _running(name, "app", restartPolicy=policy, initContainers=inits)
+def probes() -> Script:
+    """Pods wait for probes and gates, hang, pass their deadline, get a new image or other work, and are ended in each way."""
 
-    sidecar = {"restartPolicy": "Always"}
+    def annotated(pod: Object, spec: Object) -> Behaviour:
+        given, how = at(pod, "metadata", "annotations") or {}, by_name(pod, spec)
+        return how._replace(ends_s=float(given.get("ends", how.ends_s)), ready_s=float(given.get("ready", 0)))
+
+    def lasting(name: str, ends_s: float) -> Send:
+        return patch(PODS, name, metadata={"annotations": {"ends": str(ends_s)}})
+
+    def new_image(name: str, image: str) -> Send:
+        return send("PATCH", PODS, name, [{"op": "add", "path": "/spec/containers/0/image", "value": image}], "", JSON_PATCH)
+
+    def after(name: str, sidecar: Object) -> Send:
+        return _running(name, "app", initContainers=[sidecar | SIDECAR])
+
+    patient = {"initialDelaySeconds": 2, "periodSeconds": 2}
+    both = _probed("app", "startupProbe", initialDelaySeconds=5) | _probed("app", "readinessProbe", periodSeconds=1)
     pods = [
+        after("slow-sidecar", _probed("app", "startupProbe", initialDelaySeconds=5)),
         *(
-            _running(f"{image}-{policy.lower()}", image, restartPolicy=policy)
-            for image in ("done", "fails")
-            for policy in ("Always", "OnFailure", "Never")
+            after("unready-sidecar", container("unready", "one")),
+            after("hung-sidecar", _probed("hangs", "startupProbe", **patient)),
         ),
-        *(_running("mixed", "done", "fails", restartPolicy="Never"), _running("half", "done", "app", restartPolicy="Never")),
+        _running("slow", containers=[_probed("app", "readinessProbe", successThreshold=3, **patient)]),
+        *(_running("starting", containers=[both]), _running("warming", "app", metadata={"annotations": {"ready": "4"}})),
         *(
-            after("prepared", "Always", container("done", "one"), container("done", "two")),
-            after("stuck", "Always", container("fails", "one")),
+            _running(f"hung-{policy.lower()}", containers=[_probed("hangs", "livenessProbe", **patient)], restartPolicy=policy)
+            for policy in ("OnFailure", "Never")
         ),
-        *(after("unprepared", "Never", container("fails", "one")), after("waiting", "Never", container("pending", "one"))),
-        after("slow-sidecar", "Always", probed("app", "startupProbe", initialDelaySeconds=5) | sidecar),
-        after("unready-sidecar", "Always", container("unready", "one") | sidecar),
-        _running("slow", containers=[probed("app", "readinessProbe", initialDelaySeconds=5)]),
-        _running("hanging", containers=[probed("hangs", "livenessProbe", periodSeconds=1)], restartPolicy="Never"),
+        _running("alive", containers=[_probed("app", "livenessProbe", **patient)]),
         *(
             _running("unready", "app", "unready"),
             _running("gated", "app", readinessGates=[{"conditionType": "example.com/gate"}]),
         ),
-        _running("hurried", "app", activeDeadlineSeconds=5),
+        _running("hurried", "app", "done", activeDeadlineSeconds=5, restartPolicy="OnFailure"),
+        _running("punctual", "done", activeDeadlineSeconds=5, restartPolicy="Never"),
+        *(_running(name, "done", "app", restartPolicy="Never", metadata=HOLD) for name in ("longer", "held", "forced", "failed")),
+        *(_running("updated", "app", "app"), _running("repaired", "pending")),
     ]
-    checked = (
-        rules.containers_start_in_order,
-        rules.restarts_follow_the_policy,
-        rules.ready_pods_serve,
-        rules.pods_end_for_a_reason,
-    )
-    return Script(
-        [*RULES, *checked, rules.no_container_is_left], [ACCOUNT, node("a")], [together(*pods), Converge(14)], kubelets="a"
-    )
+    changes = lasting("longer", 8), new_image("updated", "unready"), new_image("repaired", "app")
+    endings = delete(PODS, "held"), remove("forced"), report("failed", "False", "Failed"), lasting("longer", inf)
+    actions = together(*pods), Converge(3), together(*changes), Converge(7), together(*endings), Converge(4)
+    setup = ACCOUNT, node("a"), _machine("reads the work of containers from annotations", behaviours=annotated)
+    return Script([*OF_CONTAINERS, rules.pod_addresses_are_unique], setup, actions, kubelets="a")
 
 
-SCRIPTS = kubelet, unsuited_pods, containers
+def heartbeats() -> Script:
+    """A machine breaks down, runs short of memory, shrinks and is cut off. Others declare it silent, and delete its Lease."""
+    silent = patch(NODES, "a", status={"conditions": [{"type": "Ready", "status": "Unknown"}]})
+    changes = [
+        *(_machine("breaks down", is_ready=False), _machine("is repaired", is_ready=True)),
+        *(_machine("runs short of memory", pressures=frozenset(["MemoryPressure"])), silent),
+        *(_machine("shrinks", capacity=CAPACITY | {"cpu": "1"}), delete(LEASES, "kube-node-lease/a")),
+    ]
+    actions = [
+        *(action for change in changes for action in (change, Converge(10))),
+        *(_running("brief", "done", restartPolicy="Never"), _machine("is cut off", is_cut_off=True), Wait(25)),
+        *(_machine("is connected again", is_cut_off=False), Converge(10)),
+    ]
+    checked = reports.heartbeats_are_true, reports.pods_are_reported_truly
+    return Script(checked, [ACCOUNT], actions, kubelets="a", has_heartbeats=True)
+
+
+SCRIPTS = kubelet, unsuited_pods, containers, probes, heartbeats

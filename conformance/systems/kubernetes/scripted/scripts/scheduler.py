@@ -64,9 +64,8 @@ def _correct(given: configuration.Configuration) -> configuration.Configuration:
 CORRECT = _correct(configuration.DEFAULT)
 
 
-def _scheduling(
-    setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")
-) -> Script:
+def scheduling(setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")) -> Script:
+    """Return a script of the scheduler alone, which ends when all pods have had their retries."""
     return Script(RULES, [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed)
 
 
@@ -83,7 +82,7 @@ def resources() -> Script:
         node("b", allocatable={"pods": "2"}),
         _sized("old", "3", nodeName="b"),
     )
-    return _scheduling(
+    return scheduling(
         setup,
         together(_sized("one", "2", "3Gi"), _sized("two", "3"), _sized("memory", "0", "5Gi"), pod("gpu", containers=[gpu])),
         together(
@@ -112,7 +111,7 @@ def selection() -> Script:
     setup = [node("a", {"open": "", "size": "2"}), node("e", {"open": "", "size": "2"}), node("b", taints=taints)]
     setup += [node("c", unschedulable=True), node("d", taints=[{"key": "x", "effect": "NoExecute"}])]
     impossible = ("In", "3"), ("NotIn", "2"), ("Gt", "2"), ("Lt", "2"), ("DoesNotExist",)
-    return _scheduling(
+    return scheduling(
         setup,
         together(requiring("fits", "size", "Gt", "1"), *(requiring(term[0].lower(), "size", *term) for term in impossible)),
         together(on("plain", "b"), on("value", "b", key="x", value="2"), on("key", "b", key="z", operator="Exists")),
@@ -131,7 +130,7 @@ def ports() -> Script:
 
     first = listening("one", hostIP="10.0.0.1"), listening("two", hostIP="10.0.0.2"), listening("udp", protocol="UDP")
     second = listening("same", hostIP="10.0.0.1"), listening("all"), listening("udp-one", protocol="UDP", hostIP="10.0.0.1")
-    return _scheduling([node("a")], together(*first), together(*second), remove("udp"))
+    return scheduling([node("a")], together(*first), together(*second), remove("udp"))
 
 
 def affinity() -> Script:
@@ -143,7 +142,7 @@ def affinity() -> Script:
 
     apart = [having(f"db-{number}", "db", "podAntiAffinity", ZONE, "db") for number in range(3)]
     setup = *ZONES, namespace("other", team="x"), pod("other/cache", {"app": "cache"}, nodeName="c")
-    return _scheduling(
+    return scheduling(
         setup,
         together(*apart, pod("plain-db", {"app": "db"})),
         together(
@@ -169,7 +168,7 @@ def spread() -> Script:
         pod("db", nodeName="c"),
         create(SERVICES, "web", spec={"selector": WEB, "ports": [{"port": 80}]}),
     ]
-    return _scheduling(
+    return scheduling(
         [*setup, patch(NODES, "c", spec={"unschedulable": True})],
         together(*map(spreading, ("one", "two", "three"))),
         patch(NODES, "c", spec={"unschedulable": False}),
@@ -210,7 +209,7 @@ def storage() -> Script:
         pod("own", volumes=scratch),
         remove("zonal"),
     ]
-    script = _scheduling(setup, *actions, disturbed=["persistentvolumes"])
+    script = scheduling(setup, *actions, disturbed=["persistentvolumes"])
     rules = *RULES, volumes.volumes_keep_their_claim, volumes.claims_get_their_own_volume
     return script._replace(rules=rules, controllers=[volume_binder(OPTIONS), EPHEMERAL_VOLUME])
 
@@ -239,7 +238,7 @@ def unusable_volumes() -> Script:
     ]
     pods = [pod(name, volumes=uses(name)) for name in ("doomed", "late")]
     pods += [pod("thief", volumes=scratch), pod("surplus", nodeSelector={HOSTNAME: "a"}, volumes=uses("surplus"))]
-    script = _scheduling(
+    script = scheduling(
         setup,
         together(*pods, pod("both", volumes=uses("first", "second"))),
         pod("first", nodeSelector={HOSTNAME: "b"}, volumes=uses("first")),
@@ -255,7 +254,7 @@ def changing_nodes() -> Script:
 
     repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
     setup = *(node(name, {"disk": "fast"}) for name in "abcdef"), _sized("old", "3", nodeName="b"), pod("plain", nodeName="d")
-    return _scheduling(
+    return scheduling(
         setup,
         together(
             on("first", "c", "1"),
@@ -288,7 +287,7 @@ def nomination() -> Script:
     )
     rivals = _sized("thief", "1"), pod("repelled", WEB), _sized("peer", "1", **high)
     actions = _sized("urgent", "4", affinity=repels, **high), *rivals, remove("low"), remove("lower")
-    return _scheduling(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
+    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
 
 
 def preemption() -> Script:
@@ -305,7 +304,7 @@ def preemption() -> Script:
         together(_sized("polite", "3", priorityClassName="polite"), _sized("huge", "4", **high)),
         *(_sized("urgent", "2", **high), _sized("thief", "2"), remove("low")),
     ]
-    return _scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way])
+    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way])
 
 
 def profiles() -> Script:
@@ -331,7 +330,7 @@ def profiles() -> Script:
     read = configuration.read({"apiVersion": configuration.API_VERSION, "kind": configuration.KIND, "profiles": [profile]})
     cached = patch(NODES, "b", status={"images": [{"names": ["app:latest"], "sizeBytes": 500_000_000}]})
     pods = [_sized(name, "3", "1Gi", nodeSelector={ZONE: "one"}) for name in ("one", "two", "three")]
-    return _scheduling([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(scheduler=_correct(read))
+    return scheduling([*ZONES, cached], together(*pods), disturbed=["pods/binding"])._replace(scheduler=_correct(read))
 
 
 SCRIPTS = (

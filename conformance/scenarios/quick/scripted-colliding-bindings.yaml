@@ -1,0 +1,6 @@
+# Bindings and deletions of a pending pod are interrupted by bindings, deletions, finalizers and the pod's replacement.
+system: scripted
+options: {script: colliding-bindings}
+expected: holds
+distinct:
+  - {size: {}, states: 245}

@@ -1,0 +1,6 @@
+# Deletions, evictions and releases of a pod on a node are interrupted after each of their accesses to the store.
+system: scripted
+options: {script: colliding-deletions}
+expected: holds
+distinct:
+  - {size: {}, states: 409}

@@ -1,0 +1,6 @@
+# Custom objects are written and read in two versions, which a webhook converts. Then their definition is deleted.
+system: scripted
+options: {script: conversions}
+expected: holds
+distinct:
+  - {size: {}, states: 35}

@@ -1,0 +1,6 @@
+# Pods wait for probes and gates, hang, pass their deadline, get a new image or other work, and are ended in each way.
+system: scripted
+options: {script: probes}
+expected: holds
+distinct:
+  - {size: {}, states: 80}

@@ -1,0 +1,6 @@
+# For each scope and operator, a quota allows no object, and objects come that are in its scope in one way each.
+system: scripted
+options: {script: scoped-quotas}
+expected: holds
+distinct:
+  - {size: {}, states: 18}

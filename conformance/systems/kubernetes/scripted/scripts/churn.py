@@ -1,0 +1,202 @@
+"""A scheduler whose cache, queue and reservations must follow a cluster that keeps changing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from random import Random
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    DRIVER,
+    HOSTNAME,
+    PRIORITY_CLASSES,
+    ZONE,
+    claim,
+    container,
+    node,
+    pod,
+    remove,
+    report,
+    uses,
+    volume,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, volumes
+from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Script,
+    Send,
+    create,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import RULES, scheduling
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
+
+APPS, ZONES, HOSTS = ("web", "db"), ("one", "two"), "abc"
+TAINT = {"key": "x", "effect": "NoSchedule"}
+SELECTED_NODE = "volume.kubernetes.io/selected-node"
+
+
+def _in(key: str, *values: str) -> Object:
+    return {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "In", "values": values}]}]}
+
+
+def _bind(name: str, its_volume: str) -> Send:
+    """Return what the volume controller writes when a claim gets its volume."""
+    completed = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    return patch(PERSISTENT_VOLUME_CLAIMS, name, metadata=completed, spec={"volumeName": its_volume})
+
+
+def _demands(random: Random) -> list[Object]:
+    """Return a part of a pod's spec for each filter."""
+
+    def term(key: str) -> Object:
+        return {"topologyKey": key, "labelSelector": {"matchLabels": {"app": random.choice(APPS)}}}
+
+    policies = {"nodeTaintsPolicy": random.choice(("Honor", "Ignore")), "nodeAffinityPolicy": random.choice(("Honor", "Ignore"))}
+    spread = term(random.choice((ZONE, HOSTNAME))) | {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"} | policies
+    return [
+        *(
+            {"affinity": {kind: {REQUIRED: [term(key)]}}}
+            for kind in ("podAffinity", "podAntiAffinity")
+            for key in (ZONE, HOSTNAME)
+        ),
+        {"affinity": {"nodeAffinity": {REQUIRED: _in(HOSTNAME, *random.sample(HOSTS, 2))}}},
+        *[{"topologySpreadConstraints": [spread]}] * 2,
+        *({"nodeSelector": {ZONE: random.choice(ZONES)}}, {"tolerations": [TAINT]}, {"volumes": uses("single")}),
+        {"containers": [container() | {"ports": [{"containerPort": 80, "hostPort": 80}]}]},
+    ]
+
+
+def _change_of_pod(random: Random, name: str, present: set[str], classes: Sequence[str]) -> Send:
+    app = {"app": random.choice(APPS)}
+    if name not in present:
+        present.add(name)
+        spec: dict[str, Any] = {"containers": [container(cpu=random.choice("1123"))], "priorityClassName": random.choice(classes)}
+        for demand in random.sample(_demands(random), random.choice((0, 1, 1, 2))):
+            spec |= demand
+        return pod(name, app, **spec)
+    if random.random() < 0.7:
+        present.remove(name)
+        return remove(name)
+    return random.choice((patch(PODS, name, metadata={"labels": app}), report(name, "False", "Succeeded")))
+
+
+def _change_of_node(random: Random, name: str, present: set[str]) -> Send:
+    zone = {ZONE: random.choice(ZONES)}
+    if name not in present:
+        present.add(name)
+        return node(name, zone)
+    if random.random() < 0.15:
+        present.remove(name)
+        return delete(NODES, name)
+    changes = (
+        *(
+            patch(NODES, name, metadata={"labels": zone}),
+            patch(NODES, name, status={"allocatable": {"cpu": random.choice("246")}}),
+        ),
+        *(patch(NODES, name, spec={"taints": [TAINT]}), patch(NODES, name, spec={"unschedulable": True})),
+        *[patch(NODES, name, spec={"taints": None, "unschedulable": None})] * 2,
+    )
+    return random.choice(changes)
+
+
+def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
+    """Yield changes of pods and nodes, some of which come together. Names are used again. The seed is fixed."""
+    random, present = Random(1), {*HOSTS}
+
+    def change() -> Send:
+        if random.random() < 0.25:
+            return _change_of_node(random, random.choice(HOSTS), present)
+        name = f"pod-{random.randrange(14)}"
+        first = _change_of_pod(random, name, present, classes)
+        return together(first, _change_of_pod(random, name, present, classes)) if random.random() < 0.25 else first
+
+    return (together(*[change() for _ in range(random.choice((1, 1, 2)))]) for _ in range(count))
+
+
+CLUSTER = (
+    *(node(name, {ZONE: ZONES[number % 2]}) for number, name in enumerate(HOSTS)),
+    *(volume("single", mode="ReadWriteOncePod"), claim("single", mode="ReadWriteOncePod"), _bind("single", "single")),
+)
+
+
+def churn() -> Script:
+    """Pods with all kinds of demands come, change and go, and so do nodes. After each change, no pod that fits is pending."""
+    actions: list[Action] = [action for change in _changes(80, [""]) for action in (change, Converge())]
+    return scheduling(CLUSTER, *actions)._replace(rules=[*map(placement.without_lag, RULES)])
+
+
+def churn_of_priorities() -> Script:
+    """Pods of three priorities come, change and go, and preempt each other, while nodes change."""
+    classes = {"low": 1, "middle": 2, "high": 3}
+    setup = *CLUSTER, *(create(PRIORITY_CLASSES, name, value=value) for name, value in classes.items())
+    rules = *placement.bindings(*placement.FILTERS), placement.victims_make_way, placement.nominations_are_respected
+    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(placement.without_lag, rules)])
+
+
+def _on(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
+    return pod(name, containers=[container(cpu=cpu)], nodeSelector={HOSTNAME: host} if host else {}, volumes=uses(*claims))
+
+
+def _late_class(name: str, provisioner: str) -> Send:
+    return create(STORAGE_CLASSES, name, provisioner=provisioner, volumeBindingMode="WaitForFirstConsumer")
+
+
+def assumed_pods() -> Script:
+    """Pods wait on their nodes for volumes, which the user binds late or never. Meanwhile they change, and rivals come."""
+
+    def local(name: str, host: str, **spec: Any) -> Send:
+        made = volume(name, storageClassName="local", nodeAffinity={"required": _in(HOSTNAME, host)}, **spec)
+        return together(made, patch(PERSISTENT_VOLUMES, name, status={"phase": "Available"}))
+
+    setup = [
+        *(
+            *map(node, HOSTS),
+            _late_class("local", "kubernetes.io/no-provisioner"),
+            _late_class("made", DRIVER),
+            local("disk", "a"),
+        ),
+        local("far", "nowhere", claimRef={"namespace": "default", "name": "far"}),
+        *(claim(name, storageClassName="local") for name in ("first", "second", "far")),
+        *(claim(name, storageClassName="made") for name in ("refused", "lost", "one", "two")),
+    ]
+    actions = [
+        *(_on("far", "", "far", cpu="0"), _bind("far", "far")),
+        together(_on("first", "", "first"), _on("second", "", "second", cpu="1")),
+        together(patch(PODS, "first", metadata={"labels": {"app": "web"}}), _on("rival", "a")),
+        *(_bind("first", "disk"), together(_on("refused", "b", "refused"), _on("lost", "c", "lost"))),
+        together(
+            patch(PERSISTENT_VOLUME_CLAIMS, "refused", metadata={"annotations": {SELECTED_NODE: None}}),
+            patch(PERSISTENT_VOLUME_CLAIMS, "lost", metadata={"finalizers": None}),
+            delete(PERSISTENT_VOLUME_CLAIMS, "lost"),
+        ),
+        *(together(remove("refused"), _on("refused", "b", "one", "two"), _on("heir", "c")), _on("late", "b")),
+        together(local("one", "b"), _bind("one", "one")),
+        together(local("two", "b"), _bind("two", "two")),
+    ]
+    script = scheduling(setup, *actions, disturbed=["persistentvolumes"])
+    return script._replace(rules=[*RULES, volumes.volumes_keep_their_claim])
+
+
+def missed_deletions() -> Script:
+    """A node, a pod, a claim and a volume are deleted, perhaps while a watch is broken. Then pods come that depend on them."""
+    beside = {"podAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}}]}}
+    setup = [node("a"), node("b"), pod("db", {"app": "db"}, nodeName="b")]
+    setup += [together(volume(name), claim(name), _bind(name, name)) for name in ("one", "two")]
+    deletions = together(
+        *(delete(NODES, "a"), remove("db")),
+        *(patch(PERSISTENT_VOLUME_CLAIMS, "one", metadata={"finalizers": None}), delete(PERSISTENT_VOLUME_CLAIMS, "one")),
+        *(patch(PERSISTENT_VOLUMES, "two", metadata={"finalizers": None}), delete(PERSISTENT_VOLUMES, "two")),
+    )
+    pods = together(
+        _on("homeless", "a"), pod("lonely", affinity=beside), _on("one", "", "one"), _on("two", "", "two"), pod("plain")
+    )
+    return scheduling(setup, deletions, Converge(), pods, disturbed=["nodes", "persistentvolumeclaims"])
+
+
+SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions
