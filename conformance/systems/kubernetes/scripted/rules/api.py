@@ -32,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import (
     converged,
     on,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.rules.extensions import WIDGETS
 
 KINDS = "configmaps", "pods", "replicasets"
 
@@ -230,7 +231,7 @@ def forbidden_requests_fail(outcome: Outcome, _history: History) -> bool:
 
 
 @on(
-    *("customresourcedefinitions", "widgets", "nodes", "persistentvolumes", "persistentvolumeclaims"),
+    *("customresourcedefinitions", WIDGETS, "nodes", "persistentvolumes", "persistentvolumeclaims"),
     *("resourcequotas", "poddisruptionbudgets", "deployments", "statefulsets", "daemonsets", "jobs", "pods"),
 )
 def subresources_keep_to_their_part(write: Write, _history: History) -> bool | None:

@@ -14,6 +14,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import RESPONSE, 
 from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 GROUP = "example.com"
+WIDGETS = f"widgets.{GROUP}"
+"""The kind of widgets in a history."""
 SIZE_FIELDS = {f"{GROUP}/v1": "size", f"{GROUP}/v2": "length"}
 FAULTS = "denied", "unreachable", "status-500", "no-json", "no-response", "other-uid", "other-kind", "bad-patch"
 """The names of the objects for which the webhook `guard` does not respond with a valid permission."""
@@ -78,7 +80,7 @@ def mutations_are_applied(write: Write, _history: History) -> bool | None:
     return shown == ("gold",) * 3
 
 
-@on("widgets")
+@on(WIDGETS)
 def objects_are_converted(write: Write, _history: History) -> bool | None:
     """A custom object is stored in the storage version, with what its sender and a webhook have written in any version."""
     if write.new is None or "spec" not in write.body or write.request.path.endswith("/status"):
@@ -93,11 +95,11 @@ def objects_are_served_converted(outcome: Outcome, history: History) -> bool | N
     if outcome.code >= 400 or f"/{GROUP}/" not in outcome.request.path:
         return None
     version = f"{GROUP}/{outcome.request.path.split('/')[3]}"
-    pairs = [(value, history.objects.get("widgets", name(value))) for value in outcome.body.get("items", [outcome.body])]
+    pairs = [(value, history.objects.get(WIDGETS, name(value))) for value in outcome.body.get("items", [outcome.body])]
     return all(value["spec"] == {SIZE_FIELDS[version]: at(stored, "spec", "size")} for value, stored in pairs)
 
 
-@on("customresourcedefinitions", "widgets")
+@on("customresourcedefinitions", WIDGETS)
 def definitions_outlive_their_objects(_write: Write, history: History) -> bool:
     """A definition is removed only after all its custom objects."""
-    return bool(history.objects.all("customresourcedefinitions")) or not history.objects.all("widgets")
+    return bool(history.objects.all("customresourcedefinitions")) or not history.objects.all(WIDGETS)
