@@ -86,6 +86,7 @@ SUBJECTS = (
         formats="conformance.systems.etcd.formats:FORMATS",
         simulation="conformance.systems.etcd.simulation",
     ),
+    Subject("monitored", model="conformance.systems.monitored.model:model"),
     Subject(
         "apiserver",
         bugs=("impl.apiserver.bugs", "impl.client.bugs"),

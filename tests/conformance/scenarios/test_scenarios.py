@@ -107,6 +107,10 @@ NOT_REFINING = {
     "etcd-reads-full": WHOLE,
     "etcd-snapshot-crash": WHOLE,
     "etcd-two-snapshots-full": WHOLE,
+    **dict.fromkeys(
+        ("monitored-candidates", "monitored-electors", "monitored-etcd-cluster", "monitored-etcd-server"),
+        "a whole execution is one transition, whose steps are checked by rules",
+    ),
 }
 """What holds, and is held against no specification, with the reason."""
 

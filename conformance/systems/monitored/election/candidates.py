@@ -1,0 +1,159 @@
+"""The candidates of the control plane, whose lock is a Lease object. The API server is slow, fails, and throttles."""
+
+from __future__ import annotations
+
+import json
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.monitored.election import rules
+from kubeproof.conformance.systems.monitored.election.lease import Knowledge, Lease
+from kubeproof.conformance.systems.monitored.monitor import Monitor
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.client.candidate import Call, Candidate
+from kubeproof.impl.election import Answer, LeaderElectionRecord, Options, Outcome, Request, Verb
+from kubeproof.impl.sim.streams import Stream
+
+RULES = rules.REGISTER, rules.TAKEOVER, rules.RECORD, rules.ACQUIRED, rules.DEADLINE, rules.FRESH
+SITUATIONS = rules.A_TAKEOVER, rules.A_LATE_RESPONSE, rules.A_DELETION
+PER_S = 4
+"""The steps of the clocks in a second."""
+TIMES = Options(lease_duration=15 * PER_S, renew_deadline=10 * PER_S, retry_period=2 * PER_S, release_only_own=True)
+"""The defaults of kube-controller-manager's --leader-elect flags."""
+TIMEOUT = 5 * PER_S
+VERBS = {"GET": Verb.GET, "POST": Verb.CREATE, "PUT": Verb.UPDATE}
+ERRORS = {
+    Outcome.NOT_FOUND: (404, "NotFound"),
+    Outcome.ALREADY_EXISTS: (409, "AlreadyExists"),
+    Outcome.CONFLICT: (409, "Conflict"),
+}
+FAILURES = None, Response(500, {}), Response(504, {}), Response(429, {}), Response(403, {"reason": "Forbidden"})
+
+
+class Exchange(NamedTuple):
+    """A request in flight with the time at which it was sent, or its response."""
+
+    sender: Process
+    number: int
+    request: Request
+    sent: int
+    response: Answer | None = None
+
+
+class Process:
+    """A candidate, with the rules for each of its steps. Its clock does not begin at 0, and its wall clock is wrong."""
+
+    def __init__(self, monitor: Monitor, stream: Stream, lease: Lease, identity: str) -> None:
+        self.knowledge = Knowledge(monitor, lease, identity, TIMES)
+        self.knowledge.now, self._skew_s = stream.below(1000), stream.below(100)
+        self.candidate = Candidate("lock", identity, self.times[0], stream.between)
+        self.awaited: Exchange | None = None
+        self._monitor, self._led, self._written = monitor, False, 0
+
+    @property
+    def times(self) -> tuple[float, float]:
+        """The monotonic clock and the wall clock, in seconds."""
+        return self.knowledge.now / PER_S, self.knowledge.now / PER_S + self._skew_s
+
+    def receive(self, exchange: Exchange, response: Response | None) -> list[Exchange]:
+        """Take the response to a request: that of the Lease, or a failure."""
+        self._monitor.step(self.candidate.identity, f"gets {response and response.code} for its {exchange.request.verb.value}")
+        is_awaited = self.awaited is not None and self.awaited.number == exchange.number
+        holds = False
+        if exchange.response is not None:
+            has_written = exchange.request.record is not None and exchange.response.outcome is Outcome.OK
+            self._written = max(self._written, exchange.sent * has_written)
+            self._monitor.witness(rules.A_LATE_RESPONSE, has_written and self.awaited and not is_awaited)
+            holds = is_awaited and self.knowledge.learn(exchange.request, exchange.response)
+        if is_awaited:
+            self.awaited = None
+        return self.sends(self.candidate.receive(exchange.number, response, *self.times), holds=holds)
+
+    def sends(self, calls: list[Call], *, holds: bool = False) -> list[Exchange]:
+        """Check the end of a step, in which the candidate may have learned that it `holds` the lease."""
+        candidate, now = self.candidate, self.knowledge.now
+        exchanges = [Exchange(self, call.number, _request(candidate.identity, call), now) for call in calls]
+        for each in exchanges:
+            self.knowledge.check_write(each.request)
+            self.awaited = each
+        if self.awaited is not None and now - self.awaited.sent >= TIMEOUT:
+            self.awaited = None
+        if candidate.leads:
+            self._monitor.require(rules.ACQUIRED, self._led or holds, "it leads without a successful write")
+            self.knowledge.check_deadline()
+        expiry_s = (self._written + TIMES.lease_duration) / PER_S if candidate.leads else self.times[0]
+        self._monitor.require(rules.FRESH, not candidate.may_write(expiry_s), f"it may still write at {expiry_s} s")
+        self._led = candidate.leads
+        return exchanges
+
+
+class Candidates:
+    """An execution of two candidates, which restart when they have lost the lease."""
+
+    def __init__(self, monitor: Monitor, stream: Stream) -> None:
+        self._monitor, self._stream, self._lease = monitor, stream, Lease(monitor)
+        self._processes: dict[str, Process] = {}
+        self._exchanges: list[Exchange] = []
+        self._haste = stream.choose((0.5, 0.7, 0.9))
+
+    def step(self) -> None:
+        """Take a random step."""
+        stream = self._stream
+        identity = stream.choose("ab")
+        process = self._processes.get(identity)
+        if process is None or process.candidate.has_ended:
+            self._monitor.step(identity, "starts")
+            process = self._processes[identity] = Process(self._monitor, stream, self._lease, identity)
+            self._exchanges += process.sends(process.candidate.start(*process.times))
+        elif self._exchanges and stream.chance(self._haste):
+            self._transmit(self._exchanges.pop(-1 if stream.chance(0.7) else stream.below(len(self._exchanges))))
+        elif stream.chance(0.01):
+            self._lease.delete()
+        elif stream.chance(0.02):
+            self._monitor.step(identity, "gets SIGTERM")
+            self._exchanges += process.sends(process.candidate.stop(*process.times))
+            self._monitor.require(rules.DEADLINE, not process.candidate.leads, "it still leads")
+        else:
+            due = round(PER_S * (process.candidate.next_time() or process.times[0] + 60))
+            process.knowledge.now = due if stream.chance(0.6) else stream.between(process.knowledge.now, due)
+            if process.knowledge.now < due:
+                return  # a response may arrive before it wakes
+            self._monitor.step(identity, f"wakes at {process.times[0]} s")
+            self._exchanges += process.sends(process.candidate.advance(*process.times))
+            self._monitor.require(
+                rules.DEADLINE, process.candidate.next_time() != process.times[0], "a timer is due, but none fires"
+            )
+
+    def _transmit(self, exchange: Exchange) -> None:
+        if self._stream.chance(0.1):
+            self._exchanges += exchange.sender.receive(exchange._replace(response=None), self._stream.choose(FAILURES))
+        elif exchange.response is None:
+            self._exchanges.append(exchange._replace(response=self._lease.serve(exchange.request)))
+        else:
+            self._exchanges += exchange.sender.receive(exchange, _response(exchange.request, exchange.response))
+
+
+def _request(identity: str, call: Call) -> Request:
+    """Read a request as the API server does. Its times are left out, since no decision may depend on them."""
+    if not call.request.body:
+        return Request(identity, call.number, VERBS[call.request.method])
+    lease = json.loads(call.request.body)
+    spec, version = lease["spec"], int(lease["metadata"].get("resourceVersion", 0))
+    record = LeaderElectionRecord(
+        spec["holderIdentity"], spec["leaseDurationSeconds"] * PER_S, None, None, spec["leaseTransitions"]
+    )
+    return Request(identity, call.number, VERBS[call.request.method], record, version)
+
+
+def _response(request: Request, response: Answer) -> Response:
+    if (record := response.record) is None:
+        code, reason = ERRORS.get(response.outcome, (422, "Invalid"))
+        return Response(code, {"reason": reason})
+    spec = {
+        "holderIdentity": record.holder_identity,
+        "leaseDurationSeconds": record.lease_duration // PER_S,
+        "leaseTransitions": record.leader_transitions,
+    }
+    return Response(
+        201 if request.verb is Verb.CREATE else 200,
+        {"metadata": {"resourceVersion": str(response.resource_version)}, "spec": spec},
+    )

@@ -1,0 +1,88 @@
+"""Checks of what an operator can do with a server at any moment: compare hashes, and restore a backup."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from kubeproof.conformance.systems.monitored.etcd import rules
+from kubeproof.conformance.systems.monitored.etcd.history import State, content_of
+from kubeproof.conformance.systems.monitored.monitor import Monitor
+from kubeproof.impl.etcd import backup
+from kubeproof.impl.etcd.member import Member, MemberOptions
+from kubeproof.impl.etcd.server import EtcdServer
+from kubeproof.impl.sim.streams import Stream
+from kubeproof.impl.store import Backend, Committed, Server, hash_kv
+from kubeproof.impl.store.compaction import remove_batch
+
+NEW_CLUSTER = {"one": ("https://new-1",), "two": ("https://new-2",)}
+
+
+def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
+    """Compare the server's hash with those of copies: one that has finished its compactions, and one with a corrupt record."""
+    store, written = server.kv.store, server.kv.backend.written()
+    revision = stream.between(max(1, store.compact_revision), store.revision)
+
+    def hashed(content: Committed) -> int:
+        copy = Server.start(server.options.store, Backend(committed=content)).store
+        while remove_batch(copy):
+            pass
+        return hash_kv(copy, revision).hash
+
+    own = hash_kv(store, revision).hash
+    monitor.expect(rules.HASHES, f"the hash of a copy at revision {revision}", hashed(written), own)
+    visible = store.range(b"\0", b"", revision).kvs
+    if puts := [
+        (at, record) for at, record in written.key if record.version and (at[0] > store.compact_revision or record in visible)
+    ]:
+        at, record = stream.choose(puts)
+        damage: dict[str, Any] = stream.choose(
+            ({"value": record.value[:-1] + b"?"}, {"lease": 999}, {"version": 999}, {"create_revision": 999})
+        )
+        corrupt = written._replace(key=tuple({**dict(written.key), at: record._replace(**damage)}.items()))
+        what = f"whether {damage} in the record of revision {at[0]} changes the hash at revision {revision}"
+        monitor.expect(rules.HASHES, what, hashed(corrupt) != own, at[0] <= revision)
+
+
+def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: State) -> None:
+    """Save a backup of a server that has this state, and start a new cluster from it."""
+    saved, bump = backup.save(server.kv.backend), stream.choose((0, 3, 1000))
+    expect = partial(monitor.expect, rules.BACKUPS)
+    damaged = saved._replace(content=saved.content._replace(meta=()))
+    for what, snapshot, its_bump in (
+        ("damaged", damaged, 0),
+        ("without a hash", saved._replace(sha256=b""), 0),
+        ("bumped, but not marked as compacted", saved, 1),
+    ):
+        monitor.require(rules.BACKUPS, not _is_restored(snapshot, its_bump), f"a backup is restored {what}")
+    restored = {
+        name: backup.restore(saved, name, NEW_CLUSTER, bump_revision=bump, mark_compacted=bump > 0) for name in NEW_CLUSTER
+    }
+    ids = {each.member_id: name for name, each in restored.items()}
+    other = backup.restore(saved, "one", NEW_CLUSTER, "another-token")
+    clusters = {each.cluster_id for each in restored.values()}
+    monitor.require(rules.BACKUPS, len(clusters) == 1 and other.cluster_id not in clusters, "cluster ids do not follow the token")
+    member = Member(restored["one"].member_id, MemberOptions(server.options), restored["one"].disk, lambda ticks: ticks)
+    expect("the restored members", {each.id: each.name for each in member.server.cluster.members}, ids)
+    expect("the removed members", member.server.cluster.removed, ())
+    expect("the applied index of the new log", member.server.applied_index, member.log.last_index())
+    seen, expected = content_of(member.server.kv), state.content
+    if bump:
+        # etcd counts from the last record, which is older than the revision if a compaction has removed deletions.
+        revision = max((at[0] for at, _ in saved.content.key), default=0) + bump
+        expect(
+            "revision and compaction after a bump",
+            seen[:2],
+            (max(revision, expected.revision), max(revision, expected.compacted)),
+        )
+        expect("keys and leases after a bump", (seen.pairs, seen.leases), (expected.pairs, expected.leases))
+    else:
+        expect("the restored content", seen, expected)
+
+
+def _is_restored(snapshot: backup.Snapshot, bump: int) -> bool:
+    try:
+        backup.restore(snapshot, "one", NEW_CLUSTER, bump_revision=bump)
+    except backup.RestoreError:
+        return False
+    return True

@@ -1,0 +1,82 @@
+"""Random requests of clients and operators. They often conflict, and some must be rejected."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import count
+
+from kubeproof.conformance.systems.monitored.etcd.history import History, State
+from kubeproof.impl.etcd import requests as cluster
+from kubeproof.impl.etcd.requests import AlarmAction, AlarmRequest, AlarmType, Request
+from kubeproof.impl.sim.streams import Stream
+from kubeproof.impl.store import requests as store
+
+KEYS = b"a", b"b", b"c"
+EVERYTHING = store.RangeRequest(b"\0", store.FROM_KEY)
+URLS = tuple(f"https://peer-{number}" for number in range(1, 8))
+MIXES = (5, 3, 2, 0, 1), (2, 1, 8, 0, 0), (1, 1, 0, 8, 1), (3, 2, 3, 2, 2)
+"""The weights of writes, reads, leases, membership changes and maintenance."""
+MEMBERS_MAX = 5
+KEPT = 1
+"""The member that is not removed, so that a voter remains."""
+
+
+class Requests:
+    """Each execution has one of MIXES, so that it gets deep into one topic."""
+
+    def __init__(self, stream: Stream, history: History) -> None:
+        self._stream, self._history, self._numbers = stream, history, count(1)
+        kinds = self._write, self._read, self._lease, self._change, self._maintain
+        weights = stream.choose(MIXES)
+        self._kinds: list[Callable[[State], Request]] = [
+            kind for kind, weight in zip(kinds, weights, strict=True) for _ in range(weight)
+        ]
+
+    def next(self) -> Request:
+        """Return a request that suits the committed state."""
+        return self._stream.choose(self._kinds)(self._history.states[-1])
+
+    def _put(self, state: State) -> store.PutRequest:
+        lease = self._stream.choose([0, *(each.id for each in state.content.leases)])
+        return store.PutRequest(self._stream.choose(KEYS), b"%d" % next(self._numbers), lease, prev_kv=self._stream.chance(0.3))
+
+    def _write(self, state: State) -> Request:
+        stream, content = self._stream, state.content
+        if stream.chance(len(content.events) / 30):
+            return store.CompactionRequest(content.revision - stream.below(3), physical=stream.chance(0.5))
+        key, put = stream.choose(KEYS), self._put(state)
+        delete = store.DeleteRangeRequest(key, stream.choose((b"", b"d")))
+        exists = store.Compare(store.CompareResult.GREATER, key=key)
+        both = store.TxnRequest((), (put._replace(key=b"a"), self._put(state)._replace(key=b"b")))
+        either = store.TxnRequest((exists,), (delete,), (store.TxnRequest((), (put,)), EVERYTHING))
+        return stream.choose((put, put, delete, both, either))
+
+    def _read(self, _state: State) -> Request:
+        local = EVERYTHING._replace(serializable=True)
+        mixed = store.TxnRequest((), (local, EVERYTHING)), store.TxnRequest((), (local,), (EVERYTHING,))
+        return self._stream.choose((EVERYTHING, EVERYTHING, local, *mixed, cluster.MemberListRequest(linearizable=True)))
+
+    def _lease(self, state: State) -> Request:
+        stream, leases = self._stream, state.content.leases
+        if not stream.chance(len(leases) / 2.2):
+            return store.LeaseGrantRequest(stream.choose((1, 2, 4, 7)), next(self._numbers))
+        kinds = (*[store.LeaseKeepAliveRequest] * 4, store.LeaseTimeToLiveRequest, store.LeaseRevokeRequest)
+        return stream.choose(kinds)(stream.choose(leases).id)
+
+    def _change(self, state: State) -> Request:
+        stream, ids = self._stream, [each.id for each in state.members]
+        urls = tuple(stream.shuffled(URLS)[: stream.between(1, 2)])
+        if not stream.chance(len(ids) / MEMBERS_MAX):
+            return cluster.MemberAddRequest(urls, is_learner=stream.chance(0.6))
+        id_ = stream.choose([*ids, *state.conf_state.learners * 3, *state.removed[-1:], 99])
+        remove = [cluster.MemberRemoveRequest(id_)] * (id_ != KEPT)
+        return stream.choose([*remove, cluster.MemberPromoteRequest(id_), cluster.MemberUpdateRequest(id_, urls)])
+
+    def _maintain(self, state: State) -> Request:
+        stream = self._stream
+        if state.alarms and stream.chance(0.7):
+            return AlarmRequest(AlarmAction.DEACTIVATE, *stream.choose(state.alarms))
+        kind = stream.choose((AlarmType.NOSPACE, AlarmType.CORRUPT))
+        alarm = AlarmRequest(stream.choose([*AlarmAction]), stream.between(1, 2), kind)
+        move = cluster.MoveLeaderRequest(stream.choose([each.id for each in state.members] or [KEPT]))
+        return stream.choose((alarm, move, move, cluster.DefragmentRequest()))

@@ -1,0 +1,356 @@
+"""One server behind a scripted consensus, which does anything that Raft may do. Steps are cheap, so there are many requests.
+
+Entries are committed long before they are applied, read indices come late and twice, leaders change, and peers are down.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from itertools import count
+from typing import Any
+
+from kubeproof.conformance.systems.monitored.etcd import rules
+from kubeproof.conformance.systems.monitored.etcd.clients import Clients
+from kubeproof.conformance.systems.monitored.etcd.history import State, added_bytes
+from kubeproof.conformance.systems.monitored.etcd.maintenance import check_backup, check_hash
+from kubeproof.conformance.systems.monitored.etcd.requests import EVERYTHING, KEPT, Requests
+from kubeproof.conformance.systems.monitored.etcd.settings import founders, server_options
+from kubeproof.conformance.systems.monitored.monitor import Monitor, Violated
+from kubeproof.impl.etcd.configure import added
+from kubeproof.impl.etcd.encoding import decode_request, encode
+from kubeproof.impl.etcd.requests import (
+    AlarmMember,
+    AlarmRequest,
+    AlarmType,
+    ClusterMemberAttrSetRequest,
+    InternalRaftRequest,
+    MemberAddRequest,
+    MemberPromoteRequest,
+    MemberRemoveRequest,
+    Request,
+)
+from kubeproof.impl.etcd.server import EtcdServer
+from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType, encode_conf_change
+from kubeproof.impl.raft.types import NO_ID, ConfState, Entry, EntryType, ReadState
+from kubeproof.impl.sim.streams import Stream
+from kubeproof.impl.store import Backend, Committed, StoreError, StorePanic
+from kubeproof.impl.store.requests import CompactionResponse, LeaseKeepAliveResponse, LeaseTimeToLiveResponse
+
+RULES = (
+    rules.NO_PANIC,
+    rules.LOG,
+    rules.STATE,
+    rules.VOTERS,
+    rules.RESPONSES,
+    rules.READS,
+    rules.LEASES,
+    rules.PRIMARY,
+    rules.QUORUM,
+    rules.ROLES,
+    rules.QUOTA,
+    rules.HASHES,
+    rules.BACKUPS,
+)
+SITUATIONS = (
+    rules.A_REJECTED_CHANGE,
+    rules.A_PROMOTION,
+    rules.AN_EXPIRY,
+    rules.A_CHECKPOINT,
+    rules.A_REFUSED_WRITE,
+    rules.A_LATE_READ_INDEX,
+)
+SERVER, CONSENSUS = "the server", "consensus"
+OTHER = 98
+"""The leader while the server follows."""
+
+
+class Server:
+    """An execution. It is also the server's consensus (impl/etcd/consensus.py)."""
+
+    def __init__(self, monitor: Monitor, stream: Stream) -> None:
+        self._monitor, self._stream, self._numbers = monitor, stream, count(1)
+        self._options = server_options(stream)
+        self._clients = Clients(monitor, self._options.store)
+        self._history = self._clients.history
+        self._requests = Requests(stream, self._history)
+        self._term, self._leader = 1, OTHER
+        self._proposed: list[tuple[EntryType, bytes]] = []
+        self._confirmed: list[ReadState] = []
+        self._down: set[int] = set()
+        self._match: dict[int, int] = {}
+        events = (
+            (self._ask, 20),
+            (self._commit, 14),
+            (self._apply, stream.choose((8, 20))),
+            (self._confirm, 14),
+            (self._tick, stream.choose((5, 15))),
+            (self._peers_change, 4),
+            (self._remove_compacted, 3),
+            (self._disturb, stream.choose((1, 1, 3))),
+            (self._maintain, 1),
+        )
+        self._events = [event for event, weight in events for _ in range(weight)]
+        for member in founders(stream.between(1, 5)):
+            self._append(
+                *encode_conf_change(added(member if member.id == KEPT or stream.chance(0.7) else member._replace(name="")))
+            )
+        self._start(KEPT, Committed())
+        self._elect()
+
+    def step(self) -> None:
+        """Take a random step."""
+        try:
+            self._stream.choose(self._events)()
+            self._observe()
+        except StorePanic as panic:
+            raise Violated(rules.NO_PANIC, str(panic)) from panic
+        self._monitor.witness(rules.NO_PANIC)
+
+    @property
+    def _state(self) -> State:
+        return self._history.states[self._server.applied_index]
+
+    # ---- consensus
+
+    def propose(self, data: bytes) -> None:
+        """Keep an entry until it is committed or lost."""
+        self._proposed.append((EntryType.EntryNormal, data))
+
+    def propose_conf_change(self, change: ConfChange) -> None:
+        """Keep a change. Several may be pending, as if other members had proposed them."""
+        self._proposed.append(encode_conf_change(change))
+
+    def apply_conf_change(self, change: ConfChange) -> None:
+        """Change voters and learners as Raft does."""
+        if change.node_id != NO_ID and change.type is not ConfChangeType.ConfChangeUpdateNode:
+            voters, learners = ({*ids} - {change.node_id} for ids in self._conf_state[:2])
+            if change.type is not ConfChangeType.ConfChangeRemoveNode:
+                (voters if change.type is ConfChangeType.ConfChangeAddNode else learners).add(change.node_id)
+            self._conf_state = ConfState(tuple(sorted(voters)), tuple(sorted(learners)))
+
+    def read_index(self, context: bytes) -> None:
+        """Note the commit index. The response may come at any later time."""
+        self._confirmed = [*self._confirmed[-5:], ReadState(self._history.last, context)]
+
+    def transfer_leadership(self, to: int) -> None:
+        """Check the transferee. The transfer may fail, and here it does."""
+        self._monitor.require(rules.ROLES, to in self._state.conf_state.voters, f"leadership goes to {to}, which is no voter")
+
+    def leads(self, term: int) -> bool:
+        """Whether the server leads this term."""
+        return self._leader == self._server.id and term == self._term
+
+    def match(self) -> Mapping[int, int]:
+        """Return the progress of the members, if the server leads."""
+        last = self._history.last
+        progress = {each.id: last * self._match.get(each.id, 100) // 100 for each in self._state.members}
+        return progress | {self._server.id: last} if self.leads(self._term) else {}
+
+    def is_connected(self, member: int) -> bool:
+        """Whether a peer is up."""
+        return member != self._server.id and member not in self._down
+
+    @property
+    def committed_index(self) -> int:
+        """The index of the last committed entry."""
+        return self._history.last
+
+    # ---- steps
+
+    def _start(self, id_: int, disk: Committed) -> None:
+        backend = Backend(self._options.store.batch_limit, disk)
+        self._server = EtcdServer(id_, self._options, backend, self, next(self._numbers) << 16)
+        self._history.check(self._server, "the restarted server")
+        self._disk, self._conf_state = disk, self._state.conf_state
+        self._down.discard(id_)
+
+    def _append(self, kind: EntryType, data: bytes) -> None:
+        self._clients.commit(Entry(self._term, self._history.last + 1, kind, data))
+
+    def _elect(self, *, may_lead: bool = True) -> None:
+        server, stream = self._server, self._stream
+        leads = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
+        self._monitor.step(CONSENSUS, f"elects {SERVER if leads else 'another member'} in term {self._term + 1}")
+        self._term, self._leader = self._term + 1, server.id if leads else OTHER
+        inherited, self._proposed = self._proposed[: stream.below(3)], []
+        for kind, data in inherited:
+            self._clients.commit(Entry(self._term - 1, self._history.last + 1, kind, data))
+        self._append(EntryType.EntryNormal, b"")
+        server.lead(self._leader, self._term, self._clients.now_ms, leads=leads)
+
+    def _ask(self) -> None:
+        server, request, before = self._server, self._requests.next(), len(self._proposed)
+        self._monitor.step(SERVER, f"gets {request}")
+        id_ = self._clients.ask(server, request)
+        responses = server.waits.take_answers()
+        is_accepted = not any(each.id == id_ and isinstance(each.answer, StoreError) for each in responses)
+        if server.id in self._state.conf_state.learners and is_accepted:
+            self._monitor.expect(
+                rules.ROLES, "the request that a learner accepts", request, EVERYTHING._replace(serializable=True)
+            )
+        if any(kind is not EntryType.EntryNormal for kind, _ in self._proposed[before:]):
+            self._monitor.require(
+                rules.QUORUM,
+                self._keeps_quorum(request),
+                f"it is proposed with {self._state.members}, of which {sorted(self._down)} are down",
+            )
+        if added_bytes(request) and is_accepted:
+            self._monitor.require(rules.QUOTA, self._fits(request), "it is proposed although it exceeds the quota")
+        for each in responses:
+            self._responded(*each)
+
+    def _commit(self) -> None:
+        if self._proposed:
+            self._monitor.step(CONSENSUS, f"commits entry {self._history.last + 1}")
+            self._append(*self._proposed.pop(0))
+
+    def _apply(self) -> None:
+        server = self._server
+        for entry in self._history.entries[server.applied_index + 1 :][: self._stream.between(1, 3)]:
+            self._monitor.step(SERVER, f"applies entry {entry.index}")
+            id_, request = decode_request(entry.data) if entry.data and entry.type is EntryType.EntryNormal else (0, None)
+            exceeds = added_bytes(request) and not self._fits(request) and not isinstance(self._history.results[id_], type)
+            server.apply(entry, self._clients.now_ms)
+            self._monitor.expect(rules.STATE, "the applied index", server.applied_index, entry.index)
+            self._history.check(server, SERVER)
+            self._monitor.expect(rules.VOTERS, CONSENSUS, self._conf_state, self._state.conf_state)
+            if exceeds:
+                self._check_exceeded(id_)
+            self._observe()
+            self._monitor.expect(rules.ROLES, "whether the server stops", server.stopped, server.id in self._state.removed)
+            if server.stopped:
+                self._monitor.expect(rules.ROLES, "a removed member", self._serves(), "rejects reads")
+                self._become(KEPT)
+                return
+
+    def _confirm(self) -> None:
+        if self._confirmed:
+            is_late = self._stream.chance(0.4)
+            read = self._stream.choose(self._confirmed) if is_late else self._confirmed[-1]
+            self._monitor.step(CONSENSUS, f"confirms the read index {read.index} for {read.request_ctx.hex()}")
+            self._monitor.witness(
+                rules.A_LATE_READ_INDEX, self._server.reads.is_asking and read.index < self._confirmed[-1].index
+            )
+            self._server.confirm(read, self._clients.now_ms)
+
+    def _tick(self) -> None:
+        self._clients.now_ms += self._stream.choose((100, 400, 900))
+        self._monitor.step(SERVER, f"ticks at {self._clients.now_ms} ms")
+        self._server.tick(self._clients.now_ms)
+        if self._stream.chance(0.3):
+            self._server.kv.backend.commit()
+
+    def _remove_compacted(self) -> None:
+        self._monitor.step(SERVER, "removes compacted records")
+        self._server.remove_compacted()
+        self._history.check(self._server, SERVER)
+
+    def _peers_change(self) -> None:
+        stream, members = self._stream, self._history.states[-1].members
+        self._down = {each.id for each in members if stream.chance(0.2)} - {self._server.id}
+        self._match = {each.id: stream.choose((0, 85, 100, 100)) for each in members}
+        self._monitor.step("the peers", f"{sorted(self._down)} are down")
+        if not (peer := stream.choose(members)).name and stream.chance(0.5):
+            self.propose(encode(InternalRaftRequest(next(self._numbers), ClusterMemberAttrSetRequest(peer.id, "peer"))))
+
+    def _disturb(self) -> None:
+        kind = self._stream.below(6)
+        if kind == 0:
+            self._become(self._stream.choose([KEPT, *(each.id for each in self._history.states[-1].members)]))
+        elif kind == 1:
+            self._install()
+        else:
+            self._elect()
+
+    def _become(self, id_: int) -> None:
+        """Restart as any member: all have the same state."""
+        self._monitor.step(SERVER, f"crashes, and restarts as member {id_}")
+        self._start(id_, self._server.kv.backend.committed())
+        self._elect()
+
+    def _install(self) -> None:
+        """Replace the backend by that of a member that has applied all entries."""
+        server, history = self._server, self._history
+        if server.applied_index == history.last or server.id in history.states[-1].removed:
+            return
+        self._elect(may_lead=False)
+        self._monitor.step(SERVER, f"installs a snapshot of index {history.last}")
+        proposed = [*self._proposed]
+        peer = EtcdServer(OTHER, self._options, Backend(committed=server.kv.backend.committed()), self, next(self._numbers) << 16)
+        for entry in history.entries[peer.applied_index + 1 :]:
+            peer.apply(entry, self._clients.now_ms)
+        self._proposed, self._conf_state, index = proposed, history.states[-1].conf_state, history.last
+        if self._stream.chance(0.5):
+            self._elect()  # the server may win before it has installed the snapshot
+        server.install(peer.snapshot(), self._clients.now_ms)
+        self._monitor.expect(rules.STATE, "the applied index", server.applied_index, index)
+        history.check(server, SERVER)
+
+    def _maintain(self) -> None:
+        if self._stream.chance(0.7):
+            self._monitor.step("an operator", "compares hashes")
+            check_hash(self._monitor, self._stream, self._server)
+        else:
+            self._monitor.step("an operator", "restores a backup")
+            check_backup(self._monitor, self._stream, self._server, self._state)
+
+    # ---- the rules
+
+    def _observe(self) -> None:
+        server = self._server
+        if not self.leads(self._term):
+            for kind, data in self._proposed:
+                if kind is EntryType.EntryNormal:
+                    self._clients.forwarded(data)
+        for each in server.waits.take_answers():
+            self._responded(*each)
+        server.waits.take_messages()
+        self._clients.check_leases(server)
+        if (disk := server.kv.backend.committed()) != self._disk:
+            self._disk = disk
+            self._history.check(EtcdServer(server.id, self._options, Backend(committed=disk), self), "the disk")
+
+    def _responded(self, id_: int, response: Any) -> None:
+        server, request = self._server, self._history.sent[id_]
+        if isinstance(response, LeaseKeepAliveResponse | LeaseTimeToLiveResponse):
+            self._clients.served(server, id_)
+        if isinstance(response, CompactionResponse) and getattr(request, "physical", False):
+            is_done = not server.kv.store.compactions and server.kv.backend.committed().key == server.kv.backend.written().key
+            self._monitor.require(rules.RESPONSES, is_done, "the disk still has records after a physical compaction")
+        self._clients.responded(server, id_, response)
+
+    def _serves(self) -> str:
+        id_ = self._server.ask(EVERYTHING._replace(serializable=True), self._clients.now_ms)
+        response = dict(self._server.waits.take_answers()).get(id_)
+        return "rejects reads" if isinstance(response, StoreError) else "serves reads"
+
+    def _fits(self, request: object) -> bool:
+        records = self._server.kv.backend.key.now.values()
+        return sum(256 + len(each.key) + len(each.value) for each in records) + added_bytes(request) < self._options.quota_bytes
+
+    def _check_exceeded(self, id_: int) -> None:
+        """Check the end of a write that was applied beyond the quota."""
+        responses, alarm = self._server.waits.take_answers(), AlarmMember(self._server.id, AlarmType.NOSPACE)
+        has_succeeded = any(each.id == id_ and not isinstance(each.answer, StoreError) for each in responses)
+        self._monitor.require(rules.QUOTA, not has_succeeded, "it succeeds although it exceeds the quota")
+        proposed = [decode_request(data).request for kind, data in self._proposed if kind is EntryType.EntryNormal]
+        is_raised = alarm in self._state.alarms or any(isinstance(each, AlarmRequest) and each[1:] == alarm for each in proposed)
+        self._monitor.require(rules.QUOTA, is_raised, "it exceeds the quota, but no alarm is raised")
+        for each in responses:
+            self._responded(*each)
+
+    def _keeps_quorum(self, request: Request) -> bool:
+        """Whether etcd's --strict-reconfig-check allows a change."""
+        state = self._state
+        voters = set(state.conf_state.voters)
+        started = {each.id for each in state.members if each.name} & voters
+        if isinstance(request, MemberAddRequest):
+            is_repair = len(voters) == len(started) == 1
+            return voters.isdisjoint(self._down) and (request.is_learner or is_repair or 2 * len(started) > len(voters) + 1)
+        if isinstance(request, MemberPromoteRequest):
+            is_in_sync = 10 * self.match().get(request.id, 0) >= 9 * self._history.last
+            return is_in_sync and 2 * (len(started) + 1) > len(voters) + 1
+        if isinstance(request, MemberRemoveRequest) and request.id in voters:
+            left = voters - {request.id}
+            return 2 * len(started & left) > len(left) and (request.id in self._down or 2 * len(left - self._down) > len(left))
+        return True

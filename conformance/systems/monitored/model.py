@@ -1,0 +1,133 @@
+"""Monitored executions as a state space, with a branch for each seed.
+
+An execution that keeps all rules is one transition. One that violates a rule has a transition for each of its steps, which the
+counterexample then lists.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property, Step
+from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.systems.monitored.election import candidates, electors
+from kubeproof.conformance.systems.monitored.etcd import cluster, server
+from kubeproof.conformance.systems.monitored.monitor import Monitor, Rule, Violated
+from kubeproof.impl.sim.streams import Stream
+
+SEEDS, STEPS = "seeds", "steps"
+
+
+class Subject(NamedTuple):
+    """`start` returns the function that takes a random step."""
+
+    start: Callable[[Monitor, Stream], Callable[[], None]]
+    rules: Sequence[Rule]
+    situations: Sequence[Rule]
+
+
+SUBJECTS = {
+    "etcd-cluster": Subject(lambda *given: cluster.Cluster(*given).step, cluster.RULES, cluster.SITUATIONS),
+    "etcd-server": Subject(lambda *given: server.Server(*given).step, server.RULES, server.SITUATIONS),
+    "electors": Subject(lambda *given: electors.Electors(*given).step, electors.RULES, electors.SITUATIONS),
+    "candidates": Subject(lambda *given: candidates.Candidates(*given).step, candidates.RULES, candidates.SITUATIONS),
+}
+
+
+class Position(NamedTuple):
+    """The state after so many transitions of a seed's execution, with what the last one has done, reached and violated."""
+
+    seed: int = 0
+    transitions: int = 0
+    last: Narrated = Narrated("environment", "no seed is chosen yet")
+    reached: frozenset[str] = frozenset()
+    violated: str = ""
+
+
+class Executions:
+    """The system. Its one component is the whole subject."""
+
+    def __init__(self, subject: Subject, seeds: int, steps: int) -> None:
+        self._subject, self._seeds, self._steps = subject, seeds, steps
+        self._paths: dict[int, list[Position]] = {}
+
+    def initial(self) -> tuple[Position]:
+        """Return the state before a seed is chosen."""
+        return (Position(),)
+
+    def events(self, _component: int, state: Any) -> Iterator[Event]:
+        """Yield the seeds, or the next step of the chosen one. Seeds after the first violation are not executed."""
+        if state.seed:
+            if state.transitions < len(self._path(state.seed)):
+                yield Event("step", state.seed)
+            return
+        for seed in range(1, self._seeds + 1):
+            yield Event("seed", seed)
+            if self._path(seed)[-1].violated:
+                return
+
+    def step(self, _component: int, state: Any, event: Any) -> Step:
+        """Take the next transition."""
+        return Step(self._path(event.argument)[state.transitions])
+
+    def receive(self, _component: int, _state: Any, _message: Message) -> None:
+        """There are no messages."""
+
+    def _path(self, seed: int) -> list[Position]:
+        if seed not in self._paths:
+            with without_collector():
+                self._paths[seed] = self._executed(seed)
+        return self._paths[seed]
+
+    def _executed(self, seed: int) -> list[Position]:
+        monitor = Monitor()
+        monitor.step("environment", f"chooses seed {seed}")
+        try:
+            step = self._subject.start(monitor, Stream(seed, "monitored"))
+            while len(monitor.steps) <= self._steps:
+                step()
+        except Violated as violation:
+            *before, last = monitor.steps
+            path = [Position(seed, number, each) for number, each in enumerate(before, 1)]
+            last = last._replace(sentence=f"{last.sentence}: {violation}")
+            return [*path, Position(seed, len(path) + 1, last, violated=violation.rule.id)]
+        whole = Narrated("environment", f"seed {seed} keeps all rules for {self._steps} steps")
+        return [Position(seed, 1, whole, frozenset(rule.id for rule in monitor.reached))]
+
+
+def model(subject: str = "etcd-cluster", seeds: int = 1, steps: int = 1000) -> Model:
+    """Build the model of the executions of a subject with the first so many `seeds`, each of which takes so many `steps`."""
+    chosen = SUBJECTS[subject]
+    tested = [Rule(rule.id, f"A step could have violated {rule.id}.") for rule in chosen.rules]
+    return Model(
+        Executions(chosen, seeds, steps),
+        (subject,),
+        messages_max=0,
+        always=tuple(map(_never_violated, chosen.rules)),
+        sometimes=(
+            *(_reached(rule, f"{rule.id}_is_tested") for rule in tested),
+            *(_reached(each, each.id) for each in chosen.situations),
+        ),
+        describe=lambda state: str(state.last.sentence),
+        narrate=_narrate,
+        bounds={SEEDS: seeds, STEPS: steps},
+        is_whole=True,
+    )
+
+
+def _never_violated(rule: Rule) -> Property:
+    return Property(rule.id, rule.sentence, lambda state: state.violated != rule.id)
+
+
+def _reached(rule: Rule, name: str) -> Property:
+    return Property(name, rule.sentence, lambda state: rule.id in state.reached)
+
+
+def _narrate(path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
+    positions: list[Any] = [action.taken[0].step.state for _, action in path]
+    return [each.last for each in positions]
+
+
+vars(model)["sizes_max"] = dict.fromkeys((SEEDS, STEPS), 100_000)
+vars(model)["choices"] = {"subject": tuple(SUBJECTS)}
