@@ -3,4 +3,4 @@ system: scripted
 options: {script: collector-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 542}
+  - {size: {}, states: 323}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: job-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 497}
+  - {size: {}, states: 503}

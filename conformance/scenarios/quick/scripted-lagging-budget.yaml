@@ -3,4 +3,4 @@ system: scripted
 options: {script: lagging-budget}
 expected: holds
 distinct:
-  - {size: {}, states: 32}
+  - {size: {}, states: 35}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: provisioning}
 expected: holds
 distinct:
-  - {size: {}, states: 104}
+  - {size: {}, states: 105}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: refused-balancers}
 expected: holds
 distinct:
-  - {size: {}, states: 48}
+  - {size: {}, states: 54}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: rolling-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 643}
+  - {size: {}, states: 530}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: stranded-disks}
 expected: holds
 distinct:
-  - {size: {}, states: 57}
+  - {size: {}, states: 67}

@@ -101,7 +101,8 @@ class Api:
 
     def _write(self, request: Request, event: Event) -> Write | None:
         """Return the change of an object. The records of allocated addresses are no objects."""
-        _, _, kind, *namespace, name = event.kv.key.decode().split("/")
+        _, _, folder, *namespace, name = event.kv.key.decode().split("/")
+        kind = folder.partition(".")[0]  # that of a custom kind ends with its API group
         old = self._history.objects.get(kind, name, "".join(namespace))
         new = None if event.type is EventType.DELETE else json.loads(event.kv.value)
         if new is not None:

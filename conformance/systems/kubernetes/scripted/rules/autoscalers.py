@@ -6,7 +6,7 @@ from fractions import Fraction
 from math import ceil, floor, inf
 
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, has, is_active, labels
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, on
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects, Write, converged, on
 from kubeproof.conformance.systems.kubernetes.scripted.objects import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
 
@@ -106,3 +106,13 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> bool | None:
         step = policy["value"] if policy["type"] == "Pods" else Fraction(first * policy["value"], 100)
         allowed.append(floor(first - step) <= new <= ceil(first + step))
     return {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]
+
+
+@converged
+def autoscalers_respond(history: History) -> bool:
+    """Without windows and policies, a workload follows a load that needs clearly more or fewer pods than it has."""
+    objects = history.objects
+    pods = sum(is_active(pod) and labels(pod) == WEB for pod in objects.all("pods"))
+    least, most = (_needed(objects, is_down=is_down) for is_down in (False, True))
+    replicas = size(objects.all("replicasets")[0])
+    return (least <= pods + 1 or replicas == ceil(least)) and (most >= pods - 1.5 or replicas == ceil(most))

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import CLOUD, His
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ZONE
 from kubeproof.conformance.systems.kubernetes.scripted.rules.nodes import OUT_OF_SERVICE
 from kubeproof.impl.cloud.calls import DeleteRoute, DetachDisk
+from kubeproof.impl.cloud.resources import Disk
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 FOREIGN = "192.168."
@@ -29,6 +30,8 @@ FOREIGN = "192.168."
 UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 UNMOUNT_S = 360
+FOREIGN_DISK = Disk("taken", "outside")
+"""It is attached to an instance that is no node."""
 
 
 @on(CLOUD, "services")
@@ -52,7 +55,9 @@ def services_have_their_balancer(history: History) -> bool:
         (f"default/{name(found)}", nodes, *[ingress["ip"] for ingress in items(found, "status", "loadBalancer", "ingress")])
         for found in services
     }
-    return shown == {(found.service, found.nodes, found.address) for found in history.cloud.state.resources.balancers}
+    return len({address for *_, address in shown}) == len(shown) and shown == {
+        (found.service, found.nodes, found.address) for found in history.cloud.state.resources.balancers
+    }
 
 
 @on(CLOUD)
@@ -126,12 +131,12 @@ def disks_in_use_stay_attached(call: object, history: History) -> bool | None:
 
 @on(CLOUD, "volumeattachments")
 def attached_disks_have_an_attachment(_cause: object, history: History) -> bool | None:
-    """While the cloud has a disk attached, its VolumeAttachment exists."""
+    """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there."""
     places = [
         (found["spec"]["source"]["persistentVolumeName"], found["spec"]["nodeName"])
         for found in history.objects.all("volumeattachments")
     ]
-    return {*history.cloud.state.resources.disks} <= {*places}
+    return {*history.cloud.state.resources.disks} - {*places} == {FOREIGN_DISK}
 
 
 @on("nodes")

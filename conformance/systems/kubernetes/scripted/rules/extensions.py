@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.history import RESPONSE, 
 from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 GROUP = "example.com"
-WIDGETS = f"widgets.{GROUP}"
+WIDGETS = "widgets"
 """The kind of widgets in a history."""
 SIZE_FIELDS = {f"{GROUP}/v1": "size", f"{GROUP}/v2": "length"}
 FAULTS = "denied", "unreachable", "status-500", "no-json", "no-response", "other-uid", "other-kind", "bad-patch"

@@ -125,6 +125,7 @@ def ordinals_keep_their_identity(write: Write, history: History) -> bool | None:
         if _ordinal(pod) in _updated(found)
         else labels(pod)[REVISION] == found["status"]["currentRevision"]
         for found in versions
+        if _ordinal(pod) in _wanted(found)
     )
     return has_template and (pod["spec"]["hostname"], claims(pod)) == (name(pod), own)
 

@@ -170,18 +170,16 @@ def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
 
 @on("pods")
 def running_pods_of_jobs_stay(write: Write, history: History) -> bool | None:
-    """A Job deletes a pod only if it is suspended or decided, or has more than its parallelism."""
+    """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod."""
     if write.actor != JOBS or not write.deletes:
         return None
     owner = controller(write.value)
     left = sum(map(is_active, history.objects.controlled("pods", owner)))
-    # The pods that it has deleted already are no reason.
-    pods = _tracked(
-        [entry for entry in history.writes if entry[0].actor != JOBS or entry[0].creates or not is_active(entry[0].old or {})],
-        owner,
-    )
+    # What it has done to running pods is no reason.
+    others = [(other, time) for other, time in history.writes if other.actor != JOBS or not other.old or not is_active(other.old)]
+    pods, is_dismissed = _tracked(others, owner), TRACKING not in finalizers(write.old)
     return any(
-        job["spec"]["suspend"] or left >= job["spec"]["parallelism"] or _verdicts(job, pods, history.now)
+        (is_dismissed and (job["spec"]["suspend"] or left >= job["spec"]["parallelism"])) or _verdicts(job, pods, history.now)
         for job in history.versions("jobs", owner)
     )
 
@@ -266,5 +264,15 @@ def cron_jobs_know_their_jobs(history: History) -> bool:
     return all(
         {uid(job) for job in history.objects.controlled("jobs", uid(found)) if not _is_finished(job)}
         == {active["uid"] for active in items(found, "status", "active")}
+        for found in history.objects.all("cronjobs")
+    )
+
+
+@converged
+def cron_jobs_start_on_time(history: History) -> bool:
+    """A CronJob that is due each minute has started the Job of this minute, unless it has an active one."""
+    return all(
+        items(found, "status", "active")
+        or history.now - seconds(found["status"].get("lastScheduleTime", found["metadata"]["creationTimestamp"])) < 60
         for found in history.objects.all("cronjobs")
     )

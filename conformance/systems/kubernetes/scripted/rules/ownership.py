@@ -64,7 +64,7 @@ def references_stay(write: Write, history: History) -> bool | None:
 def owners_wait_for_dependents(write: Write, history: History) -> bool | None:
     """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it."""
     removed = {*finalizers(write.old)} - {*finalizers(write.new)}
-    if write.actor != COLLECTOR or not removed:
+    if write.actor != COLLECTOR or write.deletes or not removed:
         return None
     # As in Kubernetes, a dependent is overlooked if the collector has not observed it yet.
     observed, left = _references(history.recent[0], write.value), _references(history.objects, write.value)

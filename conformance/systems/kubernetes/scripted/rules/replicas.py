@@ -168,3 +168,14 @@ def rollouts_complete(history: History) -> bool:
         [*map(image, _pods(history.objects, uid(found)))] == [image(found["spec"]["template"])] * found["spec"]["replicas"]
         for found in history.objects.all("deployments")
     )
+
+
+@converged
+def new_pods_wait_as_specified(history: History) -> bool:
+    """The ReplicaSet of a Deployment's template has its minReadySeconds, by which pods count as available."""
+    return all(
+        replica_set["spec"].get("minReadySeconds", 0) == found["spec"].get("minReadySeconds", 0)
+        for found in history.objects.all("deployments")
+        for replica_set in history.objects.controlled("replicasets", uid(found))
+        if image(replica_set["spec"]["template"]) == image(found["spec"]["template"])
+    )

@@ -143,3 +143,15 @@ def claims_have_their_capacity(write: Write, history: History) -> bool | None:
         if volume
         else None
     )
+
+
+@converged
+def claims_are_provisioned(history: History) -> bool:
+    """A claim for one node gets a disk, if it is of a class of the driver that does not wait for a pod."""
+    classes = [
+        name(found)
+        for found in history.objects.all("storageclasses")
+        if (found["provisioner"], found["volumeBindingMode"]) == (DRIVER, "Immediate")
+    ]
+    wanted = [claim for claim in history.objects.all(CLAIMS) if claim["spec"]["storageClassName"] in classes]
+    return all(bound_volume(claim) for claim in wanted if claim["spec"]["accessModes"] == ["ReadWriteOnce"])

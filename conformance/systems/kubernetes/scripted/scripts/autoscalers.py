@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
 from kubeproof.conformance.systems.kubernetes.scripted.rules import autoscalers
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
+    Converge,
     Decide,
     Name,
     Script,
@@ -143,8 +144,8 @@ def autoscaling_walk() -> Script:
     metric = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}}
     setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _autoscaler(maxReplicas=20, metrics=[metric])]
     setup += [_behavior(direction, 0, "Max", ("Pods", 20, 1)) for direction in ("scaleUp", "scaleDown")]
-    actions = [action for seed in range(24) for action in (Decide(partial(loads, seed)), Wait(autoscalers.PERIOD_S))]
-    return Script(RULES[:2], setup, actions, [autoscaler(OPTIONS)])
+    actions = [action for seed in range(24) for action in (Decide(partial(loads, seed)), Converge(autoscalers.PERIOD_S))]
+    return Script([*RULES[:2], autoscalers.autoscalers_respond], setup, actions, [autoscaler(OPTIONS)])
 
 
 SCRIPTS = autoscaling, autoscaling_policies, autoscaling_by_pods, autoscaling_walk

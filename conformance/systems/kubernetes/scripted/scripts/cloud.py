@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     BYSTANDER,
     HOLD,
+    HOSTNAME,
     ZONE,
     claim,
     claim_spec,
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
 from kubeproof.conformance.systems.kubernetes.scripted.rules import cloud, placement
 from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import (
+    claims_are_provisioned,
     claims_get_their_own_volume,
     claims_have_their_capacity,
     data_is_retained,
@@ -155,7 +157,7 @@ def provisioning() -> Script:
         disks = objects.all("persistentvolumes")
         return next((disk["metadata"]["name"] for disk in disks if at(disk, "spec", "claimRef", "name") == "saved"), "absent")
 
-    second = [{"matchLabelExpressions": [{"key": ZONE, "values": ["two"]}]}]
+    second = [{"matchLabelExpressions": [{"key": ZONE, "values": ["two"]}, {"key": HOSTNAME, "values": ["a", "b"]}]}]
     setup = [
         *(ACCOUNT, node("a", {ZONE: "one"}), node("b", {ZONE: "two"}), class_("other", "example.com/disk")),
         *(class_("kept", reclaimPolicy="Retain", allowedTopologies=second), class_("brief")),
@@ -187,13 +189,14 @@ def provisioning() -> Script:
         ),
         patch(PERSISTENT_VOLUMES, disk_of("kept"), spec={"capacity": {"storage": "9Gi"}}),
         together(grow("kept", "3Gi"), grow("brief", "3Gi"), grow("foreign", "3Gi")),
-        Fail("DELETE", "persistentvolumes"),
+        *(Converge(), Fail("DELETE", "persistentvolumes")),
         together(*(delete(PERSISTENT_VOLUME_CLAIMS, name) for name in ("kept", "brief", "attached", "foreign", "saved"))),
         *(Delay(["persistentvolumes"]), patch(PERSISTENT_VOLUMES, former_disk, spec={"persistentVolumeReclaimPolicy": "Retain"})),
         *(Fail(), Wait(5), Converge(5)),
     ]
     rules = (
         *CONDUCT,
+        claims_are_provisioned,
         claims_have_their_capacity,
         claims_get_their_own_volume,
         disks_suit_their_claim,
@@ -216,7 +219,13 @@ def refused_balancers() -> Script:
     actions = [
         *(Fail("PATCH", "services/status"), _service("gone"), Delay(["services"]), delete(SERVICES, "gone"), Fail(), Wait(6)),
         *(Converge(60), _cloud_refuses(slow_s=10), _service("brief"), delete(SERVICES, "brief"), Wait(15), Wait(15), *recovers),
-        *(_service("web", HOLD), _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"), node("d"), *recovers),
+        *(
+            _service("web", HOLD),
+            _service("second"),
+            _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
+            node("d"),
+            *recovers,
+        ),
         *(_cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), _cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
         *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
@@ -308,6 +317,9 @@ def stranded_disks() -> Script:
     ephemeral = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
     setup += [pod("first", nodeName="a", volumes=uses("once")), pod("second", nodeName="b", volumes=uses("single"))]
 
+    setup += [volume("taken"), claim("taken", volumeName="taken")]
+    setup.insert(0, _cloud_has("an administrator attaches a disk to another instance", disks=(cloud.FOREIGN_DISK,)))
+
     def tainted(name: str, key: str) -> Send:
         return patch(NODES, name, spec={"taints": [{"key": f"node.kubernetes.io/{key}", "effect": "NoExecute"}]})
 
@@ -320,7 +332,7 @@ def stranded_disks() -> Script:
         *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), delete(PODS, "other/db"), report("own", "False")),
         *(together(*[action for name in "ab" for action in (_ready(name, "Unknown"), tainted(name, "unreachable"))]), Converge()),
         *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), tainted("b", "out-of-service"), Wait(2)),
-        *(_cloud_refuses(), Converge(340)),
+        *(_cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
     ]
     rules = *CONDUCT, cloud.disks_have_one_node, cloud.disks_in_use_stay_attached, cloud.attached_disks_have_an_attachment
     return Script(rules, setup, actions, cloud_controllers=volumes.controllers)

@@ -5,11 +5,24 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.scripted.fields import name
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
 from kubeproof.conformance.systems.kubernetes.scripted.rules import replicas
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Change, Converge, Script, Wait, patch, together
-from kubeproof.impl.client.requests import DEPLOYMENTS
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Change,
+    Converge,
+    Decide,
+    Fail,
+    Script,
+    Send,
+    Wait,
+    delete,
+    patch,
+    together,
+)
+from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.events import with_events
@@ -82,4 +95,34 @@ def _end_containers(history: History) -> None:
                 machine.release(running.uid, history.now)
 
 
-SCRIPTS = rolling_update, stuck_rollout, slow_rollout, recreation
+def obstructed_rollout() -> Script:
+    """The name of a Deployment's ReplicaSet is taken. Later it is paused while the pods of an old one cannot be deleted."""
+
+    def taken(history: History) -> Send:
+        its_name, labels = name(history.objects.all("replicasets")[0]), {"app": "other"}
+        other = workload(
+            REPLICA_SETS,
+            its_name,
+            replicas=0,
+            selector={"matchLabels": labels},
+            template=template("other") | {"metadata": {"labels": labels}},
+        )
+        return together(delete(REPLICA_SETS, its_name), other)
+
+    pause, resume = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
+    actions = (
+        Decide(taken),
+        scale(DEPLOYMENTS, 1),
+        Converge(5),
+        Fail("DELETE", "pods"),
+        new_image(DEPLOYMENTS, "app:2"),
+        pause,
+        Wait(1),
+        resume,
+        Converge(60),
+    )
+    rules = *ROLLING, replicas.history_is_cleaned_up_safely
+    return _script(rules, *actions, replicas=0, revisionHistoryLimit=0)
+
+
+SCRIPTS = rolling_update, stuck_rollout, slow_rollout, recreation, obstructed_rollout

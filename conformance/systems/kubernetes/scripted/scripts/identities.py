@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import Rule
+from kubeproof.conformance.systems.kubernetes.scripted.fields import name
+from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    BYSTANDER,
     claim_spec,
     new_image,
     node,
@@ -20,9 +22,28 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     workload,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.rules import identities, placement
-from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Script, Send, Wait, delete, patch, together
+from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
+    Converge,
+    Decide,
+    Script,
+    Send,
+    Wait,
+    create,
+    delete,
+    patch,
+    together,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
-from kubeproof.impl.client.requests import DAEMON_SETS, NODES, PERSISTENT_VOLUME_CLAIMS, SERVICE_ACCOUNTS, STATEFUL_SETS
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    DAEMON_SETS,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    SERVICE_ACCOUNTS,
+    STATEFUL_SETS,
+)
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.events import with_events
@@ -102,10 +123,39 @@ def stateful_claims() -> Script:
     return Script([*ORDER, identities.claims_are_retained], setup, actions, [controller(Bugs())])
 
 
+def unready_ordinals() -> Script:
+    """One StatefulSet shrinks while two surplus pods are not ready. Another is updated while a pod below its partition is not."""
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"partition": 1, "maxUnavailable": 1}}
+    setup = [
+        *(ACCOUNT, workload(STATEFUL_SETS, "db", replicas=3), *[report(f"db-{ordinal}") for ordinal in range(3)]),
+        *(workload(STATEFUL_SETS, replicas=2, podManagementPolicy="Parallel", updateStrategy=strategy), report("web-1")),
+    ]
+    actions = [
+        *(report("db-1", "False"), report("db-2", "False"), patch(STATEFUL_SETS, "db", spec={"replicas": 1}), report("db-1")),
+        *(remove("db-2"), new_image(STATEFUL_SETS, "app:2"), report("web-0"), remove("web-1")),
+    ]
+    return Script(ORDER, setup, actions, [controller(Bugs())])
+
+
+def revision_collision() -> Script:
+    """The name that a StatefulSet wants for its revision is taken by the revision of another template."""
+
+    def taken(history: History) -> Send:
+        its_name = name(history.objects.all("controllerrevisions")[0])
+        other = create(
+            CONTROLLER_REVISIONS, its_name, metadata=BYSTANDER, revision=1, data={"spec": {"template": template("other")}}
+        )
+        return together(delete(CONTROLLER_REVISIONS, its_name), other)
+
+    setup = ACCOUNT, workload(STATEFUL_SETS, replicas=0)
+    actions = Decide(taken), scale(STATEFUL_SETS, 1), Converge(5)
+    return Script([*CONDUCT, identities.ordinals_keep_their_identity], setup, actions, [controller(Bugs())])
+
+
 def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
     agents = {"agent": "yes"}
     nodes = [
-        *(node(name, agents) for name in "abc"),
+        *(node(its, agents) for its in "abc"),
         node("plain"),
         node("closed", agents, taints=[{"key": "x", "effect": "NoSchedule"}]),
     ]
@@ -148,4 +198,7 @@ def slow_daemons() -> Script:
     )
 
 
-SCRIPTS = stateful_set, partition, parallel_update, slow_ordinals, stateful_claims, daemon_set, daemon_surge, slow_daemons
+SCRIPTS = (
+    *(stateful_set, partition, parallel_update, slow_ordinals, stateful_claims),
+    *(daemon_set, daemon_surge, slow_daemons, unready_ordinals, revision_collision),
+)

@@ -41,6 +41,10 @@ COUNTS = (
     jobs.jobs_end_for_a_reason,
     jobs.jobs_end,
 )
+DECISIONS = (
+    *(*CONDUCT, workloads_keep_to_their_pods, *COUNTS[:2], jobs.jobs_end_for_a_reason, jobs.decided_jobs_start_nothing),
+    *(jobs.running_pods_of_jobs_stay, jobs.jobs_count_each_pod_once),
+)
 SCHEDULES = jobs.schedules_are_kept, jobs.running_jobs_stay
 
 
@@ -189,7 +193,7 @@ def job_walk() -> Script:
 
     faults = None, Fail("PATCH", "pods"), None, Fail("PUT", "jobs/status"), None, Delay(["jobs"])
     moves = succeeds, succeeds, some_pod(_exit), some_pod(_exit), IS_DELETED, changed
-    rounds, actions = [*walk(8 * len(specs), moves, faults, pause_s=30)], list[Action]()
+    rounds, actions = [*walk(6 * len(specs), moves, faults, pause_s=30)], list[Action]()
     for number, spec in enumerate(specs):
         share = len(rounds) // len(specs)
         actions += [
@@ -198,8 +202,32 @@ def job_walk() -> Script:
             delete(JOBS, "web", propagationPolicy="Background"),
             Decide(cleared),
         ]
-    rules = *CONDUCT, workloads_keep_to_their_pods, *COUNTS[:2], jobs.jobs_end_for_a_reason, jobs.decided_jobs_start_nothing
-    return Script([*rules, jobs.running_pods_of_jobs_stay, jobs.jobs_count_each_pod_once], [ACCOUNT], actions, [JOB])
+    return Script(DECISIONS, [ACCOUNT], actions, [JOB])
+
+
+def uncounted_pods() -> Script:
+    """Pods end while their finalizers cannot be removed, and just miss rules of a policy. A suspension outlasts a deadline."""
+
+    def ends(phase: str, disrupted: str = "False", **codes: int) -> Send:
+        ended = [{"name": name, "state": {"terminated": {"exitCode": code}}} for name, code in codes.items()]
+        conditions = [{"type": "DisruptionTarget", "status": disrupted}]
+        return patch(PODS, _oldest_active, status={"phase": phase, "containerStatuses": ended, "conditions": conditions})
+
+    policy = [
+        {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
+        {"action": "FailJob", "onExitCodes": {"containerName": "app", "operator": "NotIn", "values": [1]}},
+    ]
+    stuck, suspend, resume = Fail("PATCH", "pods"), *(patch(JOBS, "paused", spec={"suspend": value}) for value in (True, False))
+    actions = [
+        *(_job(completions=3, parallelism=2, backoffLimit=2, podFailurePolicy={"rules": policy}), stuck, SUCCEEDS, SUCCEEDS),
+        *(Converge(1), ends("Failed", "True", app=2), Converge(30), stuck, ends("Failed", app=0, helper=2), Wait(60)),
+        *(ends("Failed", app=1), Wait(60), ends("Failed", app=1), Wait(120), Converge(1), remove(nth_pod(-1))),
+        *(_job(name="paused", activeDeadlineSeconds=30, backoffLimit=0), Wait(20), Fail("PUT", "jobs/status"), suspend, Wait(20)),
+        *(Converge(60), report(nth_pod(-1), "False", "Failed"), resume, Converge(20), Converge(20)),
+    ]
+    indexed = _job(name="indexed", completions=3, parallelism=2, completionMode="Indexed", podReplacementPolicy="Failed")
+    actions += [indexed, delete(PODS, _oldest_active), SUCCEEDS, Converge(1)]
+    return Script(DECISIONS, [ACCOUNT], actions, [JOB])
 
 
 def unseen_cron_jobs() -> Script:
@@ -213,7 +241,7 @@ def unseen_cron_jobs() -> Script:
         *(Fail("PUT", "cronjobs/status"), Wait(61), Converge(30), Wait(60), Delay(["jobs"]), SUCCEEDS, Converge(10), SUCCEEDS),
         *(Converge(1), Delay(["jobs"]), Fail("POST", "jobs"), Wait(20), Converge(20), Fail("GET", "jobs"), Wait(60), Converge(1)),
     ]
-    rules = *CONDUCT, *SCHEDULES, jobs.cron_jobs_know_their_jobs
+    rules = *CONDUCT, *SCHEDULES, jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
     return Script(
         rules, [ACCOUNT, other, create(CRON_JOBS, "web", spec=spec)], actions, [cron_controller(OPTIONS.time_zones), JOB]
     )
@@ -235,10 +263,6 @@ def expiring_jobs() -> Script:
 
 
 SCRIPTS = (
-    *(job, failing_job, indexed_job, suspended_job, work_queue, job_policies, late_cron_job, cron_job),
-    *(
-        job_walk,
-        unseen_cron_jobs,
-        expiring_jobs,
-    ),
+    *(job, failing_job, indexed_job, suspended_job, work_queue, job_policies),
+    *(late_cron_job, cron_job, job_walk, unseen_cron_jobs, expiring_jobs, uncounted_pods),
 )

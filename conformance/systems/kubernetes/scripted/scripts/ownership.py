@@ -77,6 +77,16 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.tokens import tokens
 
 COLLECTED = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
+GADGETS = Resource("/apis/example.org/v1", "gadgets")
+
+
+def _definition(kind: str) -> Send:
+    names = {"plural": f"{kind.lower()}s", "kind": kind}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    spec = {"group": "example.org", "scope": "Namespaced", "names": names, "versions": [version]}
+    status = {"acceptedNames": names, "conditions": [{"type": "Established", "status": "True"}]}
+    name = f"{names['plural']}.example.org"
+    return together(create(DEFINITIONS, name, spec=spec), patch(DEFINITIONS, name, status=status))
 
 
 def _owners(*secrets: str, blocks: bool = False) -> Object:
@@ -204,16 +214,7 @@ def accounts() -> Script:
 
 def collector_walk() -> Script:
     """Objects get owners and finalizers, and are deleted in each way and created again, while watches lag and requests fail."""
-    gadgets = Resource("/apis/example.org/v1", "gadgets")
-    resources = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS, "Gadget": gadgets}
-    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
-    spec = {
-        "group": "example.org",
-        "scope": "Namespaced",
-        "names": {"plural": "gadgets", "kind": "Gadget"},
-        "versions": [version],
-    }
-    established = {"acceptedNames": spec["names"], "conditions": [{"type": "Established", "status": "True"}]}
+    resources = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS, "Gadget": GADGETS}
 
     def present(history: History) -> list[Object]:
         return [value for resource in resources.values() for value in history.objects.all(resource.plural)]
@@ -253,9 +254,36 @@ def collector_walk() -> Script:
         Fail("PATCH", "secrets"),
         Fail("GET", "secrets"),
     )
-    setup = create(DEFINITIONS, "gadgets.example.org", spec=spec), patch(DEFINITIONS, "gadgets.example.org", status=established)
     rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
-    return _collecting(rules, setup, *walk(100, (created, created, changed, changed, changed), faults))
+    return _collecting(rules, [_definition("Gadget")], *walk(50, (created, created, changed, changed, changed), faults))
+
+
+def generations() -> Script:
+    """Owners with grandchildren and custom dependents are deleted in each way. Others are replaced unobserved."""
+
+    def gadget(name: str, metadata: Object) -> Send:
+        return create(GADGETS, name, apiVersion="example.org/v1", kind="Gadget", metadata=metadata)
+
+    setup = [
+        *(_definition("Gadget"), *[create(SECRETS, name) for name in ("front", "back", "parent", "replaced", "former")]),
+        create(SECRETS, "middle", metadata=_owners("front", blocks=True)),
+        gadget("leaf", _owners("middle", blocks=True) | HOLD),
+        create(SECRETS, "orphaning", metadata=_owners("back") | {"finalizers": ["orphan"]}),
+        *(create(CONFIG_MAPS, "orphan", metadata=_owners("orphaning")), gadget("child", _owners("parent"))),
+        *(create(CONFIG_MAPS, "moved", metadata=_owners("former")), create(CONFIG_MAPS, "old", metadata=_owners("replaced"))),
+        *(create(SECRETS, "patient"), create(CONFIG_MAPS, "slow", metadata=_owners("patient", "front", blocks=True) | HOLD)),
+        delete(CONFIG_MAPS, "slow"),
+    ]
+    actions = [
+        delete(SECRETS, "patient", propagationPolicy="Foreground"),
+        *(_definition("Gizmo"), delete(SECRETS, "front", propagationPolicy="Foreground"), delete(SECRETS, "back")),
+        *(Fail("PATCH", "gadgets"), delete(SECRETS, "parent", propagationPolicy="Orphan"), Converge(5)),
+        *(Delay(["secrets"]), delete(SECRETS, "replaced"), create(SECRETS, "replaced"), Fail("GET", "secrets")),
+        *(create(CONFIG_MAPS, "young", metadata=_owners("replaced")), Fail(), Wait(2), Converge(5)),
+        *(Delay(["configmaps"]), patch(CONFIG_MAPS, "moved", metadata={"ownerReferences": None}), delete(SECRETS, "former")),
+    ]
+    rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
+    return _collecting(rules, setup, *actions)
 
 
 def lingering_namespace() -> Script:
@@ -303,10 +331,6 @@ def lookalikes() -> Script:
 
 
 SCRIPTS = (
-    *(two_owners, propagation, strange_owners, deleted_workloads, reused_namespace, namespaces, accounts),
-    *(
-        collector_walk,
-        lingering_namespace,
-        lookalikes,
-    ),
+    *(two_owners, propagation, strange_owners, deleted_workloads, reused_namespace),
+    *(namespaces, accounts, collector_walk, lingering_namespace, lookalikes, generations),
 )

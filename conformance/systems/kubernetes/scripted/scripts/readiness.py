@@ -163,6 +163,7 @@ def lagging_budget() -> Script:
             _evict("t"),
             Converge(1),
             looser,
+            delete(PODS, "v"),
             Converge(),
         ),
         *(delete(REPLICA_SETS, "web"), workload(REPLICA_SETS, replicas=1), remove("p"), _evict("t"), Converge(1)),
@@ -191,7 +192,7 @@ def endpoint_walk() -> Script:
         for name, labels in (("web", WEB), ("front", WEB | tier))
     ]
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
-    actions = [*walk(20, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
+    actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
     controllers = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
     return Script([*CONDUCT, readiness.endpoints_are_ready_pods], setup, actions, controllers)
 

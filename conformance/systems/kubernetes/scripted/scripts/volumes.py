@@ -132,6 +132,11 @@ def namesake_claims() -> Script:
     bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
     setup = [ACCOUNT, namespace("other"), volume("old"), claim("restored"), claim("unseen", "9Gi"), claim("used", "20Gi")]
     setup += [volume("reserved", "5Gi", claimRef={"namespace": "other", "name": "rival"}), volume("free", "6Gi")]
+    setup += [
+        volume("leaving", "5Gi"),
+        patch(PERSISTENT_VOLUMES, "leaving", metadata=HOLD),
+        delete(PERSISTENT_VOLUMES, "leaving"),
+    ]
     actions = [
         *(replaced("restored", metadata=bound, spec=claim_spec(volumeName="old")), claim("rival", "5Gi"), Converge(16)),
         *(Delay(["persistentvolumeclaims"]), replaced("unseen", spec=claim_spec("9Gi")), claim("new", "9Gi")),

@@ -1,0 +1,6 @@
+# The name of a Deployment's ReplicaSet is taken. Later it is paused while the pods of an old one cannot be deleted.
+system: scripted
+options: {script: obstructed-rollout}
+expected: holds
+distinct:
+  - {size: {}, states: 71}

@@ -1,0 +1,6 @@
+# Pods end while their finalizers cannot be removed, and just miss rules of a policy. A suspension outlasts a deadline.
+system: scripted
+options: {script: uncounted-pods}
+expected: holds
+distinct:
+  - {size: {}, states: 118}

@@ -1,0 +1,6 @@
+# One StatefulSet shrinks while two surplus pods are not ready. Another is updated while a pod below its partition is not.
+system: scripted
+options: {script: unready-ordinals}
+expected: holds
+distinct:
+  - {size: {}, states: 36}
