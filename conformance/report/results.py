@@ -29,9 +29,7 @@ _LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "termin
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
     """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
-    amounts = (
-        f"{value:,} {label_of(name)}" for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES
-    )
+    amounts = (_amount(name, value) for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES)
     figures = ", ".join(filter(None, (*amounts, counted(result), f"{result.seconds:.2f} s")))
     lines = [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"]
     if result.property or result.message:
@@ -66,6 +64,11 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
 def label_of(field: str) -> str:
     """Return what people call a field of a result's details. The field keeps its name in JSON."""
     return _LABELS.get(field, field.replace("_", " "))
+
+
+def _amount(field: str, count: int) -> str:
+    label = label_of(field)
+    return f"1 {label[:-1]}" if count == 1 and label in ("states", "steps", "events", "tests") else f"{count:,} {label}"
 
 
 def _rejected_by(violation: Mapping[str, object]) -> list[str]:
