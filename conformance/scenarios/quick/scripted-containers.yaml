@@ -1,4 +1,4 @@
-# Containers succeed, fail and hang under each restartPolicy, after init containers and sidecars, with probes and gates.
+# Containers succeed, fail and hang under each restartPolicy, after init containers and sidecars. Then all are deleted.
 system: scripted
 options: {script: containers}
 expected: holds

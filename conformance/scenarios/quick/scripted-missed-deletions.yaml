@@ -1,6 +1,6 @@
-# A node, a pod, a claim and a volume are deleted, perhaps while a watch is broken. Then pods come that depend on them.
+# A node, pods, a claim and a volume are deleted while the watches are broken. Then pods come that depend on them.
 system: scripted
-options: {script: missed-deletions, breaks: true}
+options: {script: missed-deletions}
 expected: holds
 distinct:
-  - {size: {}, states: 178}
+  - {size: {}, states: 33}

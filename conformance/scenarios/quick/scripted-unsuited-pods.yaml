@@ -1,6 +1,6 @@
-# Pods come to a node whose host port is taken, which they do not select or tolerate, and which has enough pods.
+# Pods come to a node whose CPUs or host port are taken, which they do not select or tolerate, and which has enough pods.
 system: scripted
 options: {script: unsuited-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 34}
+  - {size: {}, states: 56}

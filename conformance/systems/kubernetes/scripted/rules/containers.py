@@ -63,7 +63,7 @@ def machines_have_capacity(write: Write, history: History) -> bool | None:
     if write.actor != KUBELET or not (node := history.objects.get("nodes", node_of(write.value))):
         return None
     pods = _with_containers(history)
-    running = Objects({"pods": {(uid(pod), name(pod)): pod for pod in pods}})
+    running = Objects({"nodes": {("", name(node)): node}, "pods": {(uid(pod), name(pod)): pod for pod in pods}})
     filters = placement.capacity_is_kept, placement.ports_are_exclusive, placement.nodes_are_selected
     are_tolerated = all(tolerations(pod, taint) for pod in pods for taint in taints(node, "NoExecute"))
     return are_tolerated and all(allows(pod, node, running) for pod in pods for allows in filters)

@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     claims,
     controller,
     has_ended,
+    is_active,
     is_deleted,
     items,
     labels,
@@ -41,7 +42,7 @@ def is_binding(write: Write) -> bool:
 
 
 def placed(objects: Objects, besides: Object) -> list[Object]:
-    """Return the other pods that occupy a node."""
+    """Return the other pods that occupy a node which exists."""
     others = [pod for pod in objects.all("pods") if not has_ended(pod) and uid(pod) != uid(besides)]
     return [pod for pod in others if objects.get("nodes", node_of(pod))]
 
@@ -247,7 +248,7 @@ def nominations_are_respected(write: Write, history: History) -> bool | None:
 def pods_that_fit_are_bound(history: History) -> bool:
     """No pod is pending while a node passes all filters for it."""
     objects = history.objects
-    pending = [pod for pod in objects.all("pods") if not node_of(pod) and not has_ended(pod) and _is_ours(pod)]
+    pending = [pod for pod in objects.all("pods") if not node_of(pod) and is_active(pod) and _is_ours(pod)]
     return not any(all(allows(pod, node, objects) for allows in FILTERS) for pod in pending for node in objects.all("nodes"))
 
 
@@ -260,7 +261,8 @@ def victims_make_way(write: Write, history: History) -> bool | None:
     victim = write.value
     for state in history.recent:
         node = state.get("nodes", node_of(victim))
-        pending = [pod for pod in state.all("pods") if not node_of(pod) and pod["spec"]["preemptionPolicy"] != "Never"]
+        pending = [pod for pod in state.all("pods") if not node_of(pod) and is_active(pod)]
+        pending = [pod for pod in pending if pod["spec"]["preemptionPolicy"] != "Never"]
         if node and any(_needs(pod, victim, node, state, history.objects) for pod in pending):
             return True
     return False

@@ -9,6 +9,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
+    HOLD,
     HOSTNAME,
     PRIORITY_CLASSES,
     ZONE,
@@ -26,14 +27,17 @@ from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import RE
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,
+    Delay,
     Script,
     Send,
     create,
     delete,
     patch,
+    racing,
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import RULES, scheduling
+from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 
 APPS, ZONES, HOSTS = ("web", "db"), ("one", "two"), "abc"
@@ -184,19 +188,51 @@ def assumed_pods() -> Script:
 
 
 def missed_deletions() -> Script:
-    """A node, a pod, a claim and a volume are deleted, perhaps while a watch is broken. Then pods come that depend on them."""
+    """A node, pods, a claim and a volume are deleted while the watches are broken. Then pods come that depend on them."""
     beside = {"podAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "db"}}}]}}
-    setup = [node("a"), node("b"), pod("db", {"app": "db"}, nodeName="b")]
+    setup = [node("a"), node("b"), *(pod(name, {"app": "db"}, nodeName="b") for name in ("db", "cache"))]
     setup += [together(volume(name), claim(name), _bind(name, name)) for name in ("one", "two")]
     deletions = together(
-        *(delete(NODES, "a"), remove("db")),
+        *(delete(NODES, "a"), remove("db"), pod("db", schedulerName="other"), remove("cache")),
         *(patch(PERSISTENT_VOLUME_CLAIMS, "one", metadata={"finalizers": None}), delete(PERSISTENT_VOLUME_CLAIMS, "one")),
         *(patch(PERSISTENT_VOLUMES, "two", metadata={"finalizers": None}), delete(PERSISTENT_VOLUMES, "two")),
     )
     pods = together(
         _on("homeless", "a"), pod("lonely", affinity=beside), _on("one", "", "one"), _on("two", "", "two"), pod("plain")
     )
-    return scheduling(setup, deletions, Converge(), pods, disturbed=["nodes", "persistentvolumeclaims"])
+    broken = Delay(["nodes", "pods", "persistentvolumes", "persistentvolumeclaims"], EXPIRE)
+    return scheduling(setup, broken, deletions, Converge(), pods)
 
 
-SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions
+def _full_node() -> list[Send]:
+    return [create(PRIORITY_CLASSES, "high", value=10), node("a"), pod("low", containers=[container(cpu="4")], nodeName="a")]
+
+
+def _urgent(name: str, **fields: Any) -> Send:
+    return pod(name, containers=[container(cpu="2")], priorityClassName="high", **fields)
+
+
+def queued_pods() -> Script:
+    """Pods are relabelled and deleted before their first attempt, and after a rejection. Then their node suits them."""
+    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "web"}}}]}}
+    web, selector = {"labels": {"app": "web"}}, {ZONE: "one"}
+    actions = [
+        together(pod("new"), patch(PODS, "new", metadata=web), _urgent("brief"), remove("brief")),
+        together(_urgent("held", metadata=HOLD), delete(PODS, "held")),
+        together(pod("rejected", nodeSelector=selector), _urgent("gone", nodeSelector=selector), pod("plain")),
+        together(patch(PODS, "rejected", metadata=web), remove("gone")),
+        patch(NODES, "a", metadata={"labels": selector}),
+        _urgent("urgent"),
+    ]
+    script = scheduling([*_full_node(), pod("wary", affinity=repels, nodeName="a")], *actions)
+    rules = *placement.bindings(*placement.FILTERS), placement.victims_make_way
+    return script._replace(rules=[*map(placement.without_lag, rules)])
+
+
+def replaced_victim() -> Script:
+    """The victim of a preemption is replaced by a pod of the same name and a higher priority."""
+    script = scheduling(_full_node(), _urgent("urgent"), racing(remove("low"), _urgent("low", nodeName="a")))
+    return script._replace(rules=[placement.victims_make_way])
+
+
+SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions, queued_pods, replaced_victim

@@ -72,7 +72,7 @@ def kubelet() -> Script:
 
 
 def unsuited_pods() -> Script:
-    """Pods come to a node whose host port is taken, which they do not select or tolerate, and which has enough pods."""
+    """Pods come to a node whose CPUs or host port are taken, which they do not select or tolerate, and which has enough pods."""
     listening = [container() | {"ports": [{"containerPort": 80, "hostPort": 80}]}]
     tolerant = [{"operator": "Exists"}]
     elsewhere = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "disk", "operator": "Exists"}]}]}
@@ -82,7 +82,11 @@ def unsuited_pods() -> Script:
         node("a", allocatable={"pods": "3", "example.com/gpu": "1"}),
         _running("first", containers=listening, tolerations=tolerant),
     )
+    crashing, rival = (
+        _running(name, containers=[container(image, cpu="3")]) for name, image in (("crashing", "fails"), ("rival", "app"))
+    )
     actions = [
+        *(crashing, Wait(5), rival, Wait(8), together(remove("crashing"), remove("rival")), Wait(2)),
         together(_running("port", containers=listening), _running("selective", "app", nodeSelector={"disk": "fast"})),
         together(_running("memory", containers=[container(memory="5Gi")]), _running("gpus", containers=[gpus])),
         _running("affine", "app", affinity={"nodeAffinity": {REQUIRED: elsewhere}}),

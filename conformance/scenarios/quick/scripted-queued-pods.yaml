@@ -1,0 +1,6 @@
+# Pods are relabelled and deleted before their first attempt, and after a rejection. Then their node suits them.
+system: scripted
+options: {script: queued-pods}
+expected: holds
+distinct:
+  - {size: {}, states: 32}
