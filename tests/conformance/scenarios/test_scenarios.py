@@ -108,7 +108,7 @@ NOT_REFINING = {
     "etcd-snapshot-crash": WHOLE,
     "etcd-two-snapshots-full": WHOLE,
     **dict.fromkeys(
-        ("monitored-candidates", "monitored-electors", "monitored-etcd-cluster", "monitored-etcd-server"),
+        [f"monitored-{name}" for name in ("candidates", "electors", "etcd-cluster", "etcd-server", "etcd-store")],
         "a whole execution is one transition, whose steps are checked by rules",
     ),
 }

@@ -1,1 +1,1 @@
-"""Monitored executions of impl/etcd: whole members (cluster.py), and one server behind a scripted consensus (server.py)."""
+"""Monitored executions of etcd: whole members (cluster.py), one server behind a scripted consensus (server.py), and a store."""

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.conformance.systems.monitored.etcd import rules
 from kubeproof.conformance.systems.monitored.etcd.history import History
-from kubeproof.conformance.systems.monitored.etcd.requests import EVERYTHING
+from kubeproof.conformance.systems.monitored.etcd.requests import EVERYTHING, INVALID
 from kubeproof.conformance.systems.monitored.monitor import Monitor
 from kubeproof.impl.etcd.encoding import decode_request
 from kubeproof.impl.etcd.requests import (
@@ -57,13 +57,17 @@ class Clients:
         self.history, self.now_ms = History(monitor, options), 0
         self._monitor = monitor
         self._sent: dict[int, Sent] = {}
+        self._asking: Request | None = None
+        """The request that a server is given right now, whose id is not known yet."""
         self._rejected: set[int] = set()
         self._promised_ms: dict[int, int] = {}
         self._expired_ms: dict[int, int] = {}
 
     def ask(self, server: EtcdServer, request: Request) -> int:
         """Send a request. Returns its id."""
+        self._asking = request
         id_ = server.ask(request, self.now_ms)
+        self._asking = None
         self._monitor.require(rules.LOG, id_ not in self._sent, f"two requests have the id {id_}")
         self.history.sent[id_], self._sent[id_] = request, Sent(self.now_ms, self.history.last)
         return id_
@@ -72,6 +76,7 @@ class Clients:
         """Add the next committed entry to the history."""
         id_, request = self.history.append(entry)
         self._monitor.require(rules.RESPONSES, id_ not in self._rejected, f"request {id_} is committed after its rejection")
+        self._monitor.require(rules.RESPONSES, request != INVALID, "a transaction that puts a key twice is committed")
         self._monitor.witness(rules.A_CHECKPOINT, isinstance(request, LeaseCheckpointRequest))
         if isinstance(request, LeaseRevokeRequest) and id_ not in self._sent and not isinstance(self.history.results[id_], type):
             self._monitor.witness(rules.AN_EXPIRY)
@@ -79,11 +84,12 @@ class Clients:
             self.promise(request.id, 0)
         self._check_checkpoints()
 
-    def forwarded(self, data: bytes) -> None:
-        """Check a proposal of a member that does not lead."""
+    def proposed(self, data: bytes, *, by_its_leader: bool) -> None:
+        """Check a proposal. Only the leader that has decided on an expiry or a checkpoint may propose it, in the same term."""
         id_, request = decode_request(data)
-        is_the_leaders = id_ not in self._sent and isinstance(request, LeaseRevokeRequest | LeaseCheckpointRequest)
-        self._monitor.require(rules.PRIMARY, not is_the_leaders, f"a follower proposes {request}")
+        is_a_clients = id_ in self._sent or request == self._asking
+        is_the_leaders = not is_a_clients and isinstance(request, LeaseRevokeRequest | LeaseCheckpointRequest)
+        self._monitor.require(rules.PRIMARY, by_its_leader or not is_the_leaders, f"it proposes {request} after its term")
 
     def served(self, server: EtcdServer, id_: int) -> None:
         """Check that the server which responds to a read is up to date."""

@@ -23,7 +23,7 @@ from kubeproof.impl.etcd.requests import ClusterMemberAttrSetResponse
 from kubeproof.impl.etcd.server import EtcdServer
 from kubeproof.impl.etcd.state import Disk, PeerAnswer
 from kubeproof.impl.raft.errors import RaftPanic
-from kubeproof.impl.raft.types import NO_LIMIT, EntryType, Message, MessageType
+from kubeproof.impl.raft.types import NO_LIMIT, EntryType, Message, MessageType, Snapshot
 from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.store import Backend, StorePanic
 from kubeproof.impl.store.backend import CONSISTENT_INDEX
@@ -41,7 +41,7 @@ RULES = (
     rules.LEASES,
     rules.PRIMARY,
 )
-SITUATIONS = rules.A_WAITING_SNAPSHOT, rules.A_REJECTED_CHANGE, rules.AN_EXPIRY, rules.A_CHECKPOINT
+SITUATIONS = rules.A_WAITING_SNAPSHOT, rules.A_REJECTED_CHANGE, rules.A_CHECKPOINT
 TICK_MS = 200
 LEASE_RESPONSES = LeaseKeepAliveResponse, LeaseTimeToLiveResponse
 
@@ -121,9 +121,10 @@ class Cluster:
     def _work(self, process: Process) -> None:
         member, now_ms = process.member, self._clients.now_ms
         for _ in range(self._stream.between(1, 8)):
-            applies = member.next_to_apply is not None and self._stream.chance(0.05 if member.id == self._slow else 0.5)
+            is_slow = member.id == self._slow or isinstance(member.next_to_apply, Snapshot)
+            applies = member.next_to_apply is not None and self._stream.chance(0.05 if is_slow else 0.5)
             if not (member.apply_next(now_ms) if applies else member.step(now_ms)):
-                if member.id != self._slow and member.apply_next(now_ms):
+                if not is_slow and member.apply_next(now_ms):
                     applies = True
                 else:
                     self._rest(process)
@@ -137,9 +138,6 @@ class Cluster:
         if member.server.stopped:
             del self._processes[member.id]
             return
-        if member.next_to_apply is None:
-            expected = self._history.states[member.server.applied_index].conf_state
-            self._monitor.expect(rules.VOTERS, f"Raft of {process.name}", member.node.raft.tracker.conf_state(), expected)
         self._collect(process)
 
     # ---- the environment
@@ -225,6 +223,7 @@ class Cluster:
         self._collect(process)
         self._clients.check_leases(member.server)
         self._check_durable(process)
+        self._check_consensus(member)
 
     def _collect(self, process: Process) -> None:
         server = process.member.server
@@ -249,6 +248,16 @@ class Cluster:
             self._monitor.expect(rules.LOG, f"committed entry {index}", [entry], self._history.entries[index : index + 1])
         process.committed = log.committed
 
+    def _check_consensus(self, member: Member) -> None:
+        """Check what Raft and the server know of each other."""
+        raft = member.node.raft
+        if raft.log.applied == raft.log.committed:
+            self._monitor.expect(
+                rules.VOTERS, "Raft", raft.tracker.conf_state(), self._history.states[raft.log.applied].conf_state
+            )
+        led = [term for term in (raft.term - 1, raft.term) if member.leads(term)]
+        self._monitor.expect(rules.PRIMARY, "the terms that it leads", led, [raft.term] * (raft.lead == member.id))
+
     def _check_restart(self, process: Process) -> None:
         restarted, disk, monitor = process.restarted, process.disk, self._monitor
         self._history.check(restarted.server, "the disk")
@@ -270,7 +279,7 @@ class Cluster:
         if kind is MessageType.MsgProp:
             for entry in message.entries:
                 if entry.type is EntryType.EntryNormal:
-                    self._clients.forwarded(entry.data)
+                    self._clients.proposed(entry.data, by_its_leader=False)
         elif message.term < process.term or message.reject:
             return
         elif kind in (MessageType.MsgVote, MessageType.MsgVoteResp):

@@ -16,7 +16,11 @@ EVERYTHING = store.RangeRequest(b"\0", store.FROM_KEY)
 URLS = tuple(f"https://peer-{number}" for number in range(1, 8))
 MIXES = (5, 3, 2, 0, 1), (2, 1, 8, 0, 0), (1, 1, 0, 8, 1), (3, 2, 3, 2, 2)
 """The weights of writes, reads, leases, membership changes and maintenance."""
+INVALID = store.TxnRequest((), (store.PutRequest(b"a"), store.PutRequest(b"a")))
+"""A request that must be rejected before consensus."""
 MEMBERS_MAX = 5
+STRANGER = 99
+"""The id of no member."""
 KEPT = 1
 """The member that is not removed, so that a voter remains."""
 
@@ -26,6 +30,7 @@ class Requests:
 
     def __init__(self, stream: Stream, history: History) -> None:
         self._stream, self._history, self._numbers = stream, history, count(1)
+        self._urls = URLS[-1:]
         kinds = self._write, self._read, self._lease, self._change, self._maintain
         weights = stream.choose(MIXES)
         self._kinds: list[Callable[[State], Request]] = [
@@ -35,6 +40,9 @@ class Requests:
     def next(self) -> Request:
         """Return a request that suits the committed state."""
         return self._stream.choose(self._kinds)(self._history.states[-1])
+
+    def _one_of(self, *requests: Request) -> Request:
+        return self._stream.choose(requests)
 
     def _put(self, state: State) -> store.PutRequest:
         lease = self._stream.choose([0, *(each.id for each in state.content.leases)])
@@ -49,28 +57,31 @@ class Requests:
         exists = store.Compare(store.CompareResult.GREATER, key=key)
         both = store.TxnRequest((), (put._replace(key=b"a"), self._put(state)._replace(key=b"b")))
         either = store.TxnRequest((exists,), (delete,), (store.TxnRequest((), (put,)), EVERYTHING))
-        return stream.choose((put, put, delete, both, either))
+        return self._one_of(put, put, put, delete, both, either, INVALID)
 
     def _read(self, _state: State) -> Request:
         local = EVERYTHING._replace(serializable=True)
         mixed = store.TxnRequest((), (local, EVERYTHING)), store.TxnRequest((), (local,), (EVERYTHING,))
-        return self._stream.choose((EVERYTHING, EVERYTHING, local, *mixed, cluster.MemberListRequest(linearizable=True)))
+        return self._one_of(EVERYTHING, EVERYTHING, local, *mixed, cluster.MemberListRequest(linearizable=True))
 
     def _lease(self, state: State) -> Request:
         stream, leases = self._stream, state.content.leases
         if not stream.chance(len(leases) / 2.2):
             return store.LeaseGrantRequest(stream.choose((1, 2, 4, 7)), next(self._numbers))
-        kinds = (*[store.LeaseKeepAliveRequest] * 4, store.LeaseTimeToLiveRequest, store.LeaseRevokeRequest)
-        return stream.choose(kinds)(stream.choose(leases).id)
+        id_ = stream.choose(leases).id
+        return self._one_of(
+            *[store.LeaseKeepAliveRequest(id_)] * 4, store.LeaseTimeToLiveRequest(id_), store.LeaseRevokeRequest(id_)
+        )
 
     def _change(self, state: State) -> Request:
         stream, ids = self._stream, [each.id for each in state.members]
-        urls = tuple(stream.shuffled(URLS)[: stream.between(1, 2)])
+        if stream.chance(0.7):  # otherwise an added member may get the id of the one before
+            self._urls = tuple(stream.shuffled(URLS)[: stream.between(1, 2)])
         if not stream.chance(len(ids) / MEMBERS_MAX):
-            return cluster.MemberAddRequest(urls, is_learner=stream.chance(0.6))
-        id_ = stream.choose([*ids, *state.conf_state.learners * 3, *state.removed[-1:], 99])
+            return cluster.MemberAddRequest(self._urls, is_learner=stream.chance(0.6))
+        id_ = stream.choose([*ids, *state.conf_state.learners * 3, *state.removed[-1:], STRANGER])
         remove = [cluster.MemberRemoveRequest(id_)] * (id_ != KEPT)
-        return stream.choose([*remove, cluster.MemberPromoteRequest(id_), cluster.MemberUpdateRequest(id_, urls)])
+        return self._one_of(*remove, cluster.MemberPromoteRequest(id_), cluster.MemberUpdateRequest(id_, self._urls))
 
     def _maintain(self, state: State) -> Request:
         stream = self._stream
@@ -78,5 +89,5 @@ class Requests:
             return AlarmRequest(AlarmAction.DEACTIVATE, *stream.choose(state.alarms))
         kind = stream.choose((AlarmType.NOSPACE, AlarmType.CORRUPT))
         alarm = AlarmRequest(stream.choose([*AlarmAction]), stream.between(1, 2), kind)
-        move = cluster.MoveLeaderRequest(stream.choose([each.id for each in state.members] or [KEPT]))
-        return stream.choose((alarm, move, move, cluster.DefragmentRequest()))
+        move = cluster.MoveLeaderRequest(stream.choose([*(each.id for each in state.members), STRANGER]))
+        return self._one_of(alarm, move, move, cluster.DefragmentRequest())

@@ -26,7 +26,9 @@ HASHES = Rule("hashes_show_corruption", "Members have the same hash exactly if t
 BACKUPS = Rule(
     "backups_restore", "A restore has all applied writes and only the new members. A bump hides all earlier revisions."
 )
+KEYS = Rule("keys_are_as_written", "A range has the keys that were put and not deleted, each until its lease expires.")
 
+MANY_KEYS = Rule("many_keys", "The store has more keys than two chunks of its index can hold.")
 A_REJECTED_CHANGE = Rule("a_rejected_change", "A committed membership change is rejected when it is applied.")
 A_PROMOTION = Rule("a_promotion", "A learner becomes a voter.")
 AN_EXPIRY = Rule("an_expiry", "A lease expires.")

@@ -31,6 +31,7 @@ from kubeproof.impl.etcd.requests import (
 )
 from kubeproof.impl.etcd.server import EtcdServer
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType, encode_conf_change
+from kubeproof.impl.raft.errors import ErrProposalDropped
 from kubeproof.impl.raft.types import NO_ID, ConfState, Entry, EntryType, ReadState
 from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.store import Backend, Committed, StoreError, StorePanic
@@ -76,6 +77,8 @@ class Server:
         self._term, self._leader = 1, OTHER
         self._proposed: list[tuple[EntryType, bytes]] = []
         self._confirmed: list[ReadState] = []
+        self._first_terms: dict[bytes, int] = {}
+        self._is_transferring, self._conf_state = False, ConfState()
         self._down: set[int] = set()
         self._match: dict[int, int] = {}
         events = (
@@ -113,7 +116,10 @@ class Server:
     # ---- consensus
 
     def propose(self, data: bytes) -> None:
-        """Keep an entry until it is committed or lost."""
+        """Keep an entry until it is committed or lost. While it transfers its leadership, a leader drops proposals."""
+        self._clients.proposed(data, by_its_leader=self.leads(self._first_terms.setdefault(data, self._term)))
+        if self._is_transferring:
+            raise ErrProposalDropped
         self._proposed.append((EntryType.EntryNormal, data))
 
     def propose_conf_change(self, change: ConfChange) -> None:
@@ -172,6 +178,7 @@ class Server:
         leads = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
         self._monitor.step(CONSENSUS, f"elects {SERVER if leads else 'another member'} in term {self._term + 1}")
         self._term, self._leader = self._term + 1, server.id if leads else OTHER
+        self._is_transferring = False
         inherited, self._proposed = self._proposed[: stream.below(3)], []
         for kind, data in inherited:
             self._clients.commit(Entry(self._term - 1, self._history.last + 1, kind, data))
@@ -237,6 +244,8 @@ class Server:
         self._clients.now_ms += self._stream.choose((100, 400, 900))
         self._monitor.step(SERVER, f"ticks at {self._clients.now_ms} ms")
         self._server.tick(self._clients.now_ms)
+        if self._is_transferring and self._stream.chance(0.3):
+            self._elect()
         if self._stream.chance(0.3):
             self._server.kv.backend.commit()
 
@@ -251,7 +260,8 @@ class Server:
         self._match = {each.id: stream.choose((0, 85, 100, 100)) for each in members}
         self._monitor.step("the peers", f"{sorted(self._down)} are down")
         if not (peer := stream.choose(members)).name and stream.chance(0.5):
-            self.propose(encode(InternalRaftRequest(next(self._numbers), ClusterMemberAttrSetRequest(peer.id, "peer"))))
+            published = InternalRaftRequest(next(self._numbers), ClusterMemberAttrSetRequest(peer.id, "peer"))
+            self._proposed.append((EntryType.EntryNormal, encode(published)))
 
     def _disturb(self) -> None:
         kind = self._stream.below(6)
@@ -259,6 +269,9 @@ class Server:
             self._become(self._stream.choose([KEPT, *(each.id for each in self._history.states[-1].members)]))
         elif kind == 1:
             self._install()
+        elif kind < 4 and not self._is_transferring:
+            self._monitor.step(CONSENSUS, "drops proposals until the next election")
+            self._is_transferring = True
         else:
             self._elect()
 
@@ -298,10 +311,6 @@ class Server:
 
     def _observe(self) -> None:
         server = self._server
-        if not self.leads(self._term):
-            for kind, data in self._proposed:
-                if kind is EntryType.EntryNormal:
-                    self._clients.forwarded(data)
         for each in server.waits.take_answers():
             self._responded(*each)
         server.waits.take_messages()
@@ -333,7 +342,8 @@ class Server:
         responses, alarm = self._server.waits.take_answers(), AlarmMember(self._server.id, AlarmType.NOSPACE)
         has_succeeded = any(each.id == id_ and not isinstance(each.answer, StoreError) for each in responses)
         self._monitor.require(rules.QUOTA, not has_succeeded, "it succeeds although it exceeds the quota")
-        proposed = [decode_request(data).request for kind, data in self._proposed if kind is EntryType.EntryNormal]
+        pending = [data for kind, data in self._proposed if kind is EntryType.EntryNormal]
+        proposed = [decode_request(data).request for data in (*pending, *(each.data for each in self._server.proposals.unsent))]
         is_raised = alarm in self._state.alarms or any(isinstance(each, AlarmRequest) and each[1:] == alarm for each in proposed)
         self._monitor.require(rules.QUOTA, is_raised, "it exceeds the quota, but no alarm is raised")
         for each in responses:
