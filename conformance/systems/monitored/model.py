@@ -46,6 +46,15 @@ class Position(NamedTuple):
     violated: str = ""
 
 
+class Move(NamedTuple):
+    """A transition (explore/whole.py)."""
+
+    name: str
+    after: Position
+    costs: None = None
+    beyond: None = None
+
+
 class Executions:
     """The system. Its one component is the whole subject."""
 
@@ -57,16 +66,20 @@ class Executions:
         """Return the state before a seed is chosen."""
         return (Position(),)
 
-    def events(self, _component: int, state: Any) -> Iterator[Event]:
-        """Yield the seeds, or the next step of the chosen one. Seeds after the first violation are not executed."""
+    def moves(self, state: Position) -> list[Move]:
+        """Return the seeds, or the next step of the chosen one. Seeds after the first violation are not executed."""
         if state.seed:
-            if state.transitions < len(self._path(state.seed)):
-                yield Event("step", state.seed)
-            return
+            return [Move("step", after) for after in self._path(state.seed)[state.transitions : state.transitions + 1]]
+        moves = []
         for seed in range(1, self._seeds + 1):
-            yield Event("seed", seed)
+            moves.append(Move("seed", self._path(seed)[0]))
             if self._path(seed)[-1].violated:
-                return
+                break
+        return moves
+
+    def events(self, _component: int, state: Any) -> Iterator[Event]:
+        """Yield the event of each move."""
+        return (Event(move.name, move.after.seed) for move in self.moves(state))
 
     def step(self, _component: int, state: Any, event: Any) -> Step:
         """Take the next transition."""
