@@ -3,4 +3,4 @@ system: scripted
 options: {script: endpoint-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 226}
+  - {size: {}, states: 228}

@@ -255,12 +255,36 @@ def daemons_stay_available(write: Write, history: History) -> bool | None:
         wanted = image(daemon_set["spec"]["template"])
         # As in Kubernetes, the older of two outdated pods stays.
         is_spare = node in served or any(target(other) == node and image(other) != wanted for other in pods)
-        is_within = node not in nodes or len(nodes - served) <= _limit(daemon_set, "maxUnavailable", nodes)
+        is_within = len(nodes) - len(served & nodes if node in nodes else served) <= _limit(daemon_set, "maxUnavailable", nodes)
         return (
             daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate" and image(pod) != wanted and (is_spare or is_within)
         )
 
     return any(may_go(found, _suited(state, pod)) for found in versions for state in history.recent)
+
+
+@on("pods")
+def new_daemons_stay(write: Write, history: History) -> bool | None:
+    """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended or its node no longer suits it."""
+    if write.actor != DAEMONS or not write.deletes:
+        return None
+    pod, versions = write.value, history.versions("daemonsets", controller(write.value))
+    is_outdated = any(image(found["spec"]["template"]) != image(pod) for found in versions)
+    return (
+        is_outdated
+        or has_ended(pod)
+        or not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent)
+    )
+
+
+@converged
+def suited_nodes_have_daemons(history: History) -> bool:
+    """Each node that suits a DaemonSet has one of its pods."""
+    objects = history.objects
+    return all(
+        _suited(objects, found["spec"]["template"]) <= {*map(target, objects.controlled("pods", uid(found)))}
+        for found in objects.all("daemonsets")
+    )
 
 
 @converged

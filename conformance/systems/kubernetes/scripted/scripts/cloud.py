@@ -310,7 +310,8 @@ def joining_instances() -> Script:
 def stranded_disks() -> Script:
     """Disks of each mode for one node are wanted elsewhere. Their nodes are unreachable, one of them later out of service."""
     modes = {"once": "ReadWriteOnce", "single": "ReadWriteOncePod", "own-tmp": "ReadWriteOnce", "other/once": "ReadWriteOnce"}
-    setup = [ACCOUNT, namespace("other"), *map(node, "abc")]
+    attached = _cloud_has("an administrator attaches a disk to another instance", disks=(cloud.FOREIGN_DISK,))
+    setup = [attached, ACCOUNT, namespace("other"), *map(node, "abc")]
     for name, mode in modes.items():
         disk = name.replace("/", "-")
         setup += [volume(disk, mode=mode), claim(name, mode=mode, volumeName=disk)]
@@ -318,7 +319,6 @@ def stranded_disks() -> Script:
     setup += [pod("first", nodeName="a", volumes=uses("once")), pod("second", nodeName="b", volumes=uses("single"))]
 
     setup += [volume("taken"), claim("taken", volumeName="taken")]
-    setup.insert(0, _cloud_has("an administrator attaches a disk to another instance", disks=(cloud.FOREIGN_DISK,)))
 
     def tainted(name: str, key: str) -> Send:
         return patch(NODES, name, spec={"taints": [{"key": f"node.kubernetes.io/{key}", "effect": "NoExecute"}]})

@@ -7,6 +7,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, Z
 from kubeproof.conformance.systems.kubernetes.scripted.rules import nodes
 from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
     Change,
     Converge,
     Decide,
@@ -175,7 +176,9 @@ def condition_walk() -> Script:
     reports = [[{"type": type_, "status": status}] for type_ in types for status in ("True", "Unknown", "False")]
     cordons = one_of(*[patch(NODES, "a", spec={"unschedulable": value}) for value in (True, False)])
     own = one_of(*[patch(NODES, "a", spec={"taints": [{"key": f"example.com/{key}", "effect": "NoSchedule"}]}) for key in "xy"])
-    actions = [action for some in reports for action in (patch(NODES, "a", status={"conditions": some}), Converge())]
+    actions: list[Action] = [
+        action for some in reports for action in (patch(NODES, "a", status={"conditions": some}), Converge())
+    ]
     actions += walk(
         10,
         (cordons, own, one_of(*[patch(NODES, "a", status={"conditions": some}) for some in reports])),

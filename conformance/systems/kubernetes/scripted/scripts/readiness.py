@@ -144,7 +144,7 @@ def lagging_budget() -> Script:
         report("canary"),
     ]
     for pods, (resource, kind) in workloads.items():
-        selector = {"selector": WEB} if resource == REPLICATION_CONTROLLERS else {}
+        selector: Object = {"selector": WEB} if resource == REPLICATION_CONTROLLERS else {}
         setup += [
             workload(resource, replicas=len(pods), **selector),
             *_running(pods, {"ownerReferences": [owner(resource, kind, "web", controller=True)]}),
@@ -174,12 +174,13 @@ def lagging_budget() -> Script:
 def endpoint_walk() -> Script:
     """The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's."""
 
+    def running(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
+        status = {"podIP": address, "podIPs": [{"ip": address}]}
+        return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
+
     def started(history: History, random: Random) -> Send:
         name, address = random.choice("pqrstu"), f"10.0.{len(history.writes) // 250}.{len(history.writes) % 250 + 1}"
-        new = pod(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), nodeName="a")
-        return together(
-            remove(name), new, patch(PODS, name, status={"podIP": address, "podIPs": [{"ip": address}]}), report(name)
-        )
+        return together(remove(name), running(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
     tier, ports = {"tier": "front"}, [{"port": 80}]
     relabelled = one_of(
@@ -191,6 +192,8 @@ def endpoint_walk() -> Script:
         create(SERVICES, name, spec={"selector": labels, "ports": ports})
         for name, labels in (("web", WEB), ("front", WEB | tier))
     ]
+    for number, (name, labels) in enumerate((("web", WEB), ("tier", tier)), 1):
+        setup.append(running(name, labels, f"10.1.0.{number}", BYSTANDER))
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
     actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
     controllers = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING

@@ -16,7 +16,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     namespace,
     new_image,
     node,
+    nth_pod,
     pod,
+    report,
     scale,
     template,
     workload,
@@ -70,6 +72,7 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION
 
 RULES = *CONDUCT, workloads_keep_to_their_pods
+KUBELETS_CATCH_UP = Decide(lambda history: kubelets_catch_up(history, Random(0)))
 FOREIGN_OWNER = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "web", "uid": "widget"}
 SETUP = (
     *(ACCOUNT, namespace("other"), pod("other/web-0", WEB, BYSTANDER), pod("web-8", {"app": "db"}, BYSTANDER)),
@@ -108,7 +111,7 @@ def informer_walk() -> Script:
 
 
 def _deployment(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spec: Any) -> Script:
-    setup = *SETUP, workload(DEPLOYMENTS, revisionHistoryLimit=1, **spec), Decide(lambda it: kubelets_catch_up(it, Random(0)))
+    setup = *SETUP, workload(DEPLOYMENTS, revisionHistoryLimit=1, **spec), KUBELETS_CATCH_UP
     images = _images(DEPLOYMENTS)
     actions = walk(rounds, [*moves, images, images, kubelets_catch_up, BECOMES_READY, BECOMES_UNREADY])
     return Script([*RULES, *rules, replicas.history_is_cleaned_up_safely], setup, [*actions], [DEPLOYMENT, replica_set(Bugs())])
@@ -188,7 +191,7 @@ def _daemons_are_bound(history: History) -> Send:
     return together(*[send("POST", PODS, at(body, "metadata", "name"), body, "/binding") for body in bodies])
 
 
-def _daemons(rounds: int, ready_s: int, **limits: int | str) -> Script:
+def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
     agents, tolerated = {"agent": "yes"}, [{"key": "y", "operator": "Exists"}]
     pods = template(nodeName="", nodeSelector=agents, tolerations=tolerated)
     created = workload(
@@ -198,19 +201,27 @@ def _daemons(rounds: int, ready_s: int, **limits: int | str) -> Script:
     nodes = one_of(*[patch(NODES, "a", spec={"taints": some}) for some in (*taints, None)])
     moves = *POD_MOVES, BECOMES_UNREADY, nodes, *[_images(DAEMON_SETS)] * 2, *[kubelets_catch_up] * 5
     faults = None, None, None, None, Fail("POST", "pods")
-    actions = [action for step in walk(rounds, moves, faults) for action in (step, Decide(_daemons_are_bound))]
-    rules = *RULES, identities.one_daemon_per_node, identities.daemons_stay_available, identities.used_revisions_stay
+    steps = *walk(rounds, moves, faults), *[KUBELETS_CATCH_UP, Converge(ready_s + 1)] * 3, Decide(lambda _: last)
+    actions = [action for step in steps for action in (step, Decide(_daemons_are_bound))]
+    rules = (
+        *(*RULES, identities.one_daemon_per_node, identities.daemons_stay_available, identities.used_revisions_stay),
+        *(identities.new_daemons_stay, identities.suited_nodes_have_daemons),
+    )
     return Script(rules, [*SETUP, *[node(its, agents) for its in "abcd"], node("plain"), created], actions, [DAEMON_SET])
 
 
 def daemon_walk() -> Script:
     """A DaemonSet may have two of four pods unavailable. It gets new templates, while pods fail and a node is tainted."""
-    return _daemons(25, 0, maxUnavailable="30%")
+    on_delete = patch(DAEMON_SETS, "web", spec={"updateStrategy": {"type": "OnDelete"}})
+    return _daemons(22, 0, together(on_delete, new_image(DAEMON_SETS, "last")), maxUnavailable="30%")
 
 
 def surging_walk() -> Script:
     """A DaemonSet may have one pod more. It gets new templates, while pods fail and a node is tainted."""
-    return _daemons(25, 2, maxUnavailable=0, maxSurge="10%")
+    closed = patch(NODES, "b", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]})
+    return _daemons(
+        22, 2, together(closed, report(nth_pod(-1), "False"), new_image(DAEMON_SETS, "last")), maxUnavailable=0, maxSurge="10%"
+    )
 
 
 SCRIPTS = informer_walk, rolling_walk, recreating_walk, ordered_walk, parallel_walk, daemon_walk, surging_walk
