@@ -52,7 +52,7 @@ class Move(NamedTuple):
     name: str
     after: Position
     costs: None = None
-    beyond: None = None
+    beyond: str | None = None
 
 
 class Executions:
@@ -67,10 +67,14 @@ class Executions:
         return (Position(),)
 
     def moves(self, state: Position) -> list[Move]:
-        """Return the seeds, or the next step of the chosen one. Seeds after the first violation are not executed."""
+        """Return the seeds, or the next step of the chosen one. Seeds after the first violation are not executed.
+
+        Further seeds and steps are moves beyond the bounds, so that each result says that it is about a sample.
+        """
         if state.seed:
-            return [Move("step", after) for after in self._path(state.seed)[state.transitions : state.transitions + 1]]
-        moves = []
+            following = self._path(state.seed)[state.transitions : state.transitions + 1]
+            return [Move("step", after) for after in following] or [Move("step", state, beyond=STEPS)]
+        moves = [Move("seed", state, beyond=SEEDS)]
         for seed in range(1, self._seeds + 1):
             moves.append(Move("seed", self._path(seed)[0]))
             if self._path(seed)[-1].violated:
@@ -79,7 +83,7 @@ class Executions:
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
         """Yield the event of each move."""
-        return (Event(move.name, move.after.seed) for move in self.moves(state))
+        return (Event(move.name, move.after.seed) for move in self.moves(state) if move.beyond is None)
 
     def step(self, _component: int, state: Any, event: Any) -> Step:
         """Take the next transition."""

@@ -26,6 +26,11 @@ def _counterexamples_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
+def test_a_result_names_the_size_of_its_sample() -> None:
+    bounds = explore("monitored-electors", ["seeds=2", "steps=20"], Limits()).details["bounds"]
+    assert {name: bound["value"] for name, bound in bounds.items()} == {"seeds": 2, "steps": 20}
+
+
 @contextmanager
 def planted(rule: str) -> Iterator[str]:
     """Plant the mistake of a rule, and yield the scenario that must find it."""
