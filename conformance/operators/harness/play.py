@@ -246,6 +246,10 @@ class Play:
             call.respond(Response(error.code, error.status()))
             self._lock_step.silence.failed()
             await self._lock_step.idle()
+            if kind == "lose-response":
+                # controller-runtime retries after 5 ms. Without this wait, the load would decide whether the event is earlier.
+                await self._lock_step.sleep(SLICE_S)
+                await self._lock_step.idle()
         else:
             self._deployment.kill(replica)
 

@@ -183,7 +183,7 @@ def main():
             if len(caches) == 2:
                 work()
         except ConnectionError:
-            # The bug needs the event of a write whose response was lost, which a busy machine delivers late.
+            # The bug needs the event of a write whose response was lost, which follows a quick retry.
             changed.wait(1) if "first-only" in OPTIONS else time.sleep(0.01)
             changed.set()
 

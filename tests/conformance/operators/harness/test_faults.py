@@ -45,7 +45,9 @@ def test_an_interrupted_pass_is_never_finished(fault: Fault, left: list[str]) ->
     assert maps(record.states[-1]) == left
 
 
-@pytest.mark.parametrize("fault", [at("lag", "a-*"), Fault("hold", 1, resource="configmaps", span=2)], ids=str)
+@pytest.mark.parametrize(
+    "fault", [at("lag", "a-*"), at("lose-response", "a-*"), Fault("hold", 1, resource="configmaps", span=2)], ids=str
+)
 def test_a_stale_cache_makes_duplicates(fault: Fault) -> None:
     record = run(operator("counts", steps=[CREATE, GROW]), fault, judge=Counts([2, 3], most=3))
     assert record.ending.reason in ("invariant", "unexpected-state")
