@@ -4,13 +4,22 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import groupby
+from typing import Any, cast
 
 import click
 
-from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import coloured
+from kubeproof.conformance.cli.output import Job, Report, counted_as
+from kubeproof.conformance.report.hazards import hazards_of
+from kubeproof.conformance.report.results import Lines, coloured, printable
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.properties import ENDED_EARLY, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+
+NAMED_MAX = 4
+"""A group's line names at most so many hazards, properties or files."""
+_GROUPS = {"operator": "operators", "check": "traces", "replay": "replays", "exploration": "explorations"}
 
 
 def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report, *, verbose: bool = False) -> int:
@@ -20,21 +29,69 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report,
         results = [report.print(result) for _, group in groups for result in group]
     else:
         for name, group in groups:
-            started = time.perf_counter()
-            finished = [*map(report.final, group)]
-            click.echo(_line(name, finished, time.perf_counter() - started))
-            results += finished
+            results += _print_line(name, group, report)
         for result in results:
-            if result.verdict is not Verdict.HOLDS:
+            if counted_as(result) is not Verdict.HOLDS:
                 report.print(result)
     if not report.as_json:
-        click.echo(f"{len(results)} parts, {sum(result.verdict is Verdict.HOLDS for result in results)} hold")
+        click.echo(_total(results))
     return report.end(results)
 
 
-def _line(name: str, results: Sequence[Result], seconds: float) -> str:
-    """Return the line of a group. Its verdict is the one that decides the exit code."""
-    counts = Counter(result.verdict for result in results)
+def print_jobs(report: Report, closing: Sequence[str], jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
+    """Judge a user's subjects, of which each kind is a group, and return the exit code.
+
+    The lines in `closing` follow the failures. The jobs may add to them.
+    """
+    results: list[Result] = []
+    lines: list[Lines] = []
+
+    def judged(job: Job) -> Result:
+        lines.append(job.lines)
+        return job.result(limits())
+
+    for kind, group in groupby(jobs, lambda job: job.kind):
+        results += _print_line(_GROUPS.get(kind, kind), map(judged, group), report, _caveats)
+    for result, its_lines in zip(results, lines, strict=True):
+        if counted_as(result) is not Verdict.HOLDS:
+            report.print(result, its_lines)
+    for line in (*closing, f"{_total(results)}; --verbose prints each in full"):
+        click.echo(line)
+    return report.end(results)
+
+
+def _print_line(
+    name: str, group: Iterable[Result], report: Report, remarks: Callable[[Sequence[Result]], Iterable[str]] = lambda _: ()
+) -> list[Result]:
+    """Wait for the results of a group, print its line, and return them. Its verdict is the one that decides the exit code."""
+    started = time.perf_counter()
+    results = [*map(report.final, group)]
+    counts = Counter(map(counted_as, results))
     worst = next((each for each in counts if exit_code([each]) == exit_code(counts)), Verdict.UNKNOWN)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
-    return f"{coloured(worst)}  {name}  ({counts[Verdict.HOLDS]} of {len(results)} hold{others}, {seconds:.1f} s)"
+    figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
+    click.echo(f"{coloured(worst)}  {name}  ({figures})  {printable('; '.join(remarks(results)))}".rstrip())
+    return results
+
+
+def _caveats(results: Sequence[Result]) -> Iterator[str]:
+    """Yield what `holds` does not say: reachable hazards, accepted violations, and what was not checked for at least one subject."""
+    found = {
+        "hazards reachable": [each["id"] for result in results for each in hazards_of(result)],
+        "accepted violations": [each["property"] for each in _listed(results, "accepted_violations")],
+        "not checked": [name for result in results for name, why in unchecked(result).items() if not why.startswith(ENDED_EARLY)],
+        "skipped, not recognised": _listed(results, "skipped_files"),
+    }
+    for title, repeated in found.items():
+        if names := [*dict.fromkeys(repeated)]:
+            more = f" and {len(names) - NAMED_MAX:,} more" if len(names) > NAMED_MAX else ""
+            yield f"{title}: {', '.join(names[:NAMED_MAX])}{more}"
+
+
+def _listed(results: Sequence[Result], field: str) -> list[Any]:
+    return [each for result in results for each in cast(Iterable[Any], result.details.get(field) or ())]
+
+
+def _total(results: Sequence[Result]) -> str:
+    held = sum(counted_as(result) is Verdict.HOLDS for result in results)
+    return f"{len(results)} part{'s' * (len(results) != 1)}, {held} hold{'s' * (held == 1)}"

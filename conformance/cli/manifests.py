@@ -97,11 +97,16 @@ def manifests(
                 wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
             )
 
-    return report.work(event_jobs(wanted.subject, results, as_json=report.as_json, verbose=verbose))
+    return report.work(event_jobs(wanted.subject, results, None if report.as_json else click.echo, verbose=verbose))
 
 
-def event_jobs(subject: str, results: Callable[[Limits], list[Result]], *, as_json: bool, verbose: bool = False) -> Iterator[Job]:
-    """A job for each event. The first one explores them all, so that its errors are reported as those of any subject."""
+def event_jobs(
+    subject: str, results: Callable[[Limits], list[Result]], close: Callable[[str], object] | None, *, verbose: bool = False
+) -> Iterator[Job]:
+    """A job for each event. The first one explores them all, so that its errors are reported as those of any subject.
+
+    After the last job, `close` is called with each line that is about all events.
+    """
     from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
 
     found: list[Result] = []
@@ -113,8 +118,9 @@ def event_jobs(subject: str, results: Callable[[Limits], list[Result]], *, as_js
     lines = partial(manifests_lines, verbose=verbose)
     yield Job("manifests", subject, partial(result, 0), lines)
     yield from (Job("manifests", subject, partial(result, number), lines) for number in range(1, len(found)))
-    for line in closing_lines(found) if found and not as_json else ():
-        print(printable(line), flush=True)
+    if found and close is not None:
+        for line in closing_lines(found):
+            close(printable(line))
 
 
 @contextmanager

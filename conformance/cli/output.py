@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 INTERNAL_ERROR = 4
 WIDEST = 1000
+_OUR_BUG = "internal error, please report it: "
 
 
 def escape_what_cannot_be_written() -> None:
@@ -107,6 +108,15 @@ class Job(NamedTuple):
     judge: Judge
     lines: Lines = lines_for_people
 
+    def result(self, limits: Limits) -> Result:
+        """Judge the subject. An exception inside the engine is our bug, not the subject's, so its verdict is `unknown`."""
+        try:
+            return self.judge(self.subject, limits)
+        except InvalidInput as error:
+            return Result(self.subject, self.kind, Verdict.INVALID, message=str(error))
+        except Exception as error:
+            return Result(self.subject, self.kind, Verdict.UNKNOWN, message=f"{_OUR_BUG}{_summary(error)}")
+
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
 """Writes results in a format of other tools, and the file."""
@@ -151,23 +161,10 @@ class Report:
     def work(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
         """Judge one subject after the other, print each result at once, and return the exit code of them all.
 
-        An exception inside the engine is our bug, not the subject's: it is `unknown`, exit code 4, and hides no other
-        subject. Without `limits`, those of the command line apply to each subject.
+        Without `limits`, those of the command line apply to each subject.
         """
-        results: list[Result] = []
-        failed = False
-        for kind, subject, judge, lines in jobs:
-            try:
-                result = judge(subject, limits() if limits else Limits(self.time_limit, self.memory_limit))
-            except InvalidInput as error:
-                result = Result(subject, kind, Verdict.INVALID, message=str(error))
-            except Exception as error:
-                failed = True
-                message = f"internal error, please report it: {_summary(error)}"
-                result = Result(subject, kind, Verdict.UNKNOWN, message=message)
-            results.append(self.print(result, lines))
-        code = self.end(results)
-        return INTERNAL_ERROR if failed else code
+        limits = limits or (lambda: Limits(self.time_limit, self.memory_limit))
+        return self.end([self.print(job.result(limits()), job.lines) for job in jobs])
 
     def print(self, result: Result, lines: Lines = lines_for_people) -> Result:
         """Print a result, and return it as printed."""
@@ -189,7 +186,8 @@ class Report:
             results = [*results, *map(self.print, unmatched(self.required, results))]
         for write, file in self.files:
             write(file, results)
-        return exit_code(map(counted_as, results))
+        has_failed = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(_OUR_BUG) for each in results)
+        return INTERNAL_ERROR if has_failed else exit_code(map(counted_as, results))
 
 
 def counted_as(result: Result) -> Verdict:

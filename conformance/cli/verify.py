@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from kubeproof.conformance.cli.groups import print_groups
+from kubeproof.conformance.cli.groups import print_groups, print_jobs
 from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.operator import configured_job
 from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 @click.option(
     "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep a Run of each violation in DIR."
 )
-@click.option("--verbose", is_flag=True, help="Print each part of what ships, instead of a line for each group.")
+@click.option("--verbose", is_flag=True, help="Print every result in full, instead of a line for each group.")
 @keep_steps_option
 @cluster_option
 @engine_options
@@ -100,18 +100,23 @@ def verify(
     is_single = len(found) + len(project.operators) == 1 and not project.manifests
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
     operators = (configured_job(each, out, cluster) for each in project.operators)
-    explored = chain(_manifests(project, folder, out, cluster, report), operators)
+    closing: list[str] = []
+    close = None if report.as_json else click.echo if verbose else closing.append
+    explored = chain(_manifests(project, folder, out, cluster, close), operators)
+    work = report.work if verbose or report.as_json else partial(print_jobs, report, closing)
     if cluster is not None:
-        return report.work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
+        return work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
     unfinished = UnfinishedResults("verify")
     jobs = (_resumed(_job(subject, keep_steps=keep_steps), subject, unfinished) for subject in found)
-    code = report.work(chain(explored, jobs), limits)
+    code = work(chain(explored, jobs), limits)
     if code != exit_code([Verdict.UNKNOWN]):  # a limit may also have stopped a model or a node, which `unfinished` does not see
         unfinished.end()
     return code
 
 
-def _manifests(project: Project, folder: Path, out: Path | None, cluster: Cluster | None, report: Report) -> Iterator[Job]:
+def _manifests(
+    project: Project, folder: Path, out: Path | None, cluster: Cluster | None, close: Callable[[str], object] | None
+) -> Iterator[Job]:
     """A job for each event of each entry of `manifests`."""
     if not project.manifests:
         return
@@ -123,7 +128,7 @@ def _manifests(project: Project, folder: Path, out: Path | None, cluster: Cluste
     for settings in manifests_of(project, folder):
         executor, runs = cluster or processes(available_processors()), None if out is None else str(out)
         results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
-        yield from event_jobs(settings.subject, results, as_json=report.as_json)
+        yield from event_jobs(settings.subject, results, close)
 
 
 def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:

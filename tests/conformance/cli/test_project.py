@@ -60,6 +60,30 @@ def test_evidence_is_kept(tmp_path: Path) -> None:
     assert "replay: kubeproof check bad.ndjson" in kubeproof(tmp_path, "verify").stdout
 
 
+def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
+    for name in ("bad-vote-not-stored", "good-plain"):
+        shutil.copy(ROOT / f"traces/{name}.ndjson", tmp_path)
+    (tmp_path / "pause.yaml").write_text("system: failover\nexpected: holds\noptions: {workload: replicaset, fault: pause}\n")
+    (tmp_path / "kubeproof.toml").write_text('check = ["*.ndjson"]\nexplore = ["pause.yaml"]\n')
+    done = kubeproof(tmp_path, "verify")
+    traces, explorations, failure, total = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
+    assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
+    assert "  not checked: " in traces
+    assert explorations.startswith("HOLDS     explorations  (1 of 1 hold, ")
+    assert explorations.endswith("  hazards reachable: more_pods, two_leaders")
+    assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")
+    assert (done.returncode, total) == (1, "3 parts, 2 hold; --verbose prints each in full")
+    assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
+
+
+def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
+    (tmp_path / "own.yaml").write_text("system: two-phase-commit\nexpected: violated\nsize: {managers: 1}\n")
+    (tmp_path / "kubeproof.toml").write_text('explore = ["own.yaml"]\n')
+    done = kubeproof(tmp_path, "verify")
+    assert (done.returncode, done.stdout.startswith("VIOLATED  explorations  (0 of 1 hold")) == (1, True)
+    assert "expected a violation of a property, found none" in done.stdout
+
+
 def test_the_time_limit_is_for_everything(tmp_path: Path) -> None:
     (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\nexplore = ["two-phase-commit", "raft-crash"]\n')
     done = kubeproof(tmp_path, "verify", "--json", "--time-limit", "0")
