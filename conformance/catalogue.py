@@ -203,6 +203,11 @@ def known_bugs() -> dict[str, Bug]:
     return {name: bug for module in modules for name, bug in _named(f"{module}:KNOWN_BUGS").items()}
 
 
+def subject_of_bug(name: str) -> str | None:
+    """The name of the subject that declares this bug, if one does."""
+    return next((each.name for each in SUBJECTS for module in each.bugs if name in _named(f"{module}:KNOWN_BUGS")), None)
+
+
 def module_file(name: str) -> Path:
     """The file of the module with the function `model_of(name)`."""
     module = import_module(f"kubeproof.{MODELS[name].partition(':')[0]}")

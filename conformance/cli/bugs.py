@@ -49,6 +49,8 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
     shown = {id_: scenarios[bug] for id_ in ids if (bug := bug_named(id_)) in scenarios} if ids else scenarios
     rows = [("bug", "reference", "property"), *[(id_, reference(each), str(each.property)) for id_, each in shown.items()]]
     name, source, broken = (max(map(len, column)) for column in zip(*rows, strict=True))
+    heads = ("bug", name), ("reference", source), ("property", broken), ("steps", 5), ("     states", 11), ("seconds", 0)
+    header = iter([" " * 10 + row(*heads)])  # the first row uses it up
 
     def lines(result: Result) -> list[str]:
         if "steps" not in result.details:
@@ -56,11 +58,8 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
         found = str(result.details["reference"]), str(result.property), result.details["steps"], result.details["states"]
         cells = row((result.subject, name), *zip(found, (source, broken, 5, 11), strict=True), (f"{result.seconds:.1f} s", 0))
         below = [result.message, *(_counterexample(result) if ids else ())]
-        return [f"{coloured(result.verdict)}  {cells}", *[f"          {printable(each)}" for each in below if each]]
+        return [*header, f"{coloured(result.verdict)}  {cells}", *[f"          {printable(each)}" for each in below if each]]
 
-    if not report.as_json:
-        heads = ("bug", name), ("reference", source), ("property", broken), ("steps", 5), ("     states", 11), ("seconds", 0)
-        click.echo(" " * 10 + row(*heads))
     chosen = list(ids)
     for id_, scenario in () if ids else scenarios.items():
         if (why := left_out(scenario)) is None:

@@ -12,7 +12,15 @@ import click
 
 from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option, set_option, threads_option
+from kubeproof.conformance.cli.options import (
+    cluster_option,
+    engine_options,
+    keep_runs_in,
+    keep_steps_option,
+    out_option,
+    set_option,
+    threads_option,
+)
 from kubeproof.conformance.cli.output import Report, print_table
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -50,6 +58,7 @@ def _names() -> list[str]:
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
+@out_option
 @click.option("--verbose", is_flag=True, help="Also print the statistics of the search.")
 @cluster_option
 @engine_options
@@ -68,6 +77,7 @@ def explore(
     keep_steps: bool,
     walks: int | None,
     seed: int,
+    out: Path | None,
     verbose: bool,
     cluster: Cluster | None,
     report: Report,
@@ -119,6 +129,7 @@ def explore(
     from kubeproof.conformance.scenarios.own_model import imported
     from kubeproof.conformance.scenarios.walk import walk
 
+    keep_runs_in(out)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
     sharing, executor = (cluster, None) if len(subjects) == 1 and not walks else (None, cluster)

@@ -75,7 +75,7 @@ def _print_line(
 
 
 def _caveats(results: Sequence[Result]) -> Iterator[str]:
-    """Yield what `holds` does not say: reachable hazards, accepted violations, and what was not checked for at least one subject."""
+    """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject."""
     found = {
         "hazards reachable": [each["id"] for result in results for each in hazards_of(result)],
         "accepted violations": [each["property"] for each in _listed(results, "accepted_violations")],

@@ -93,6 +93,11 @@ class _ReaderGone(Exception):
 
 
 class _Commands(click.Group):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if args[:1] == ["help"]:  # as in git and kubectl
+            args = [*[each for each in args if each != "help"], "--help"]
+        return super().parse_args(ctx, args)
+
     def invoke(self, ctx: click.Context) -> object:
         try:
             result = super().invoke(ctx)
@@ -130,6 +135,7 @@ def cli() -> None:
       kubeproof check trace.ndjson                 does this trace follow Raft?
       kubeproof explore failover                   what can happen when a leader of the control plane fails?
       kubeproof init && kubeproof verify           check this repository, also in CI
+      kubeproof help explore                       the options of a command
 
     Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
     """

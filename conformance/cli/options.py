@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import tempfile
 from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from functools import wraps
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -18,7 +20,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.run.files import replacing
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -108,6 +110,16 @@ def limit_options(command: Callable[..., int]) -> Callable[..., int]:
     return command
 
 
+def keep_runs_in(folder: Path | None) -> None:
+    """Create the folder of `--out`, if there is one, and make the engines write their Runs into new folders there."""
+    if folder is not None:
+        try:
+            folder.mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise InvalidInput("--out", None, f"cannot create {folder}: {error.strerror}") from error
+        tempfile.tempdir = str(folder)
+
+
 def _joined(_context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
     if address is None:
         return None
@@ -118,6 +130,12 @@ def _joined(_context: click.Context, _parameter: click.Parameter, address: str |
 
 cluster_option = click.option(
     "--ray", "cluster", metavar="ADDRESS", callback=_joined, help="Distribute the work over a ray cluster: HOST:PORT or `auto`."
+)
+out_option = click.option(
+    "--out",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="Keep a Run of each violation and hazard in DIR.",
 )
 set_option = click.option(
     "--set", "settings", multiple=True, metavar="KEY=VALUE", help="Change a size, bound or option. Repeatable."

@@ -11,12 +11,15 @@ from click.core import ParameterSource
 from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.verdict import Result, Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
     from kubeproof.conformance.workers.executor import Executor
+
+MISSED = "          this run did not expose the injected bug; other seeds or faults may: try --seeds 100, and --faults"
 
 
 @click.command()
@@ -88,4 +91,8 @@ def simulate(
         result: Result = simulation_of(system).simulate(system, limits=limits, **given | {"seed": subjects[subject]})
         return result
 
-    return report.judge("simulation", [*subjects], judge, executor=executor)
+    def lines(result: Result) -> list[str]:
+        has_missed_bug = "bug" in given and seeds == 1 and result.verdict is Verdict.HOLDS
+        return [*lines_for_people(result), *([MISSED] if has_missed_bug else [])]
+
+    return report.judge("simulation", [*subjects], judge, lines, executor)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shlex
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -17,14 +16,14 @@ import click
 from kubeproof.conformance.cli.groups import print_groups, print_jobs
 from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.operator import configured_job
-from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_steps_option
+from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_runs_in, keep_steps_option, out_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.replay import replayed
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
+from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 
 if TYPE_CHECKING:
     from kubeproof.conformance.scenarios.project import Project, Subject
@@ -35,9 +34,7 @@ if TYPE_CHECKING:
 @click.option("--quick", is_flag=True, help="20 simulated seeds instead of 200.")
 @click.option("--shipped", is_flag=True, help="Check what ships with kubeproof, whatever the configuration says.")
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
-@click.option(
-    "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Keep a Run of each violation in DIR."
-)
+@out_option
 @click.option("--verbose", is_flag=True, help="Print every result in full, instead of a line for each group.")
 @keep_steps_option
 @cluster_option
@@ -68,12 +65,7 @@ def verify(
     if shipped and no_shipped:
         raise click.UsageError("--shipped and --no-shipped exclude each other")
     folder = Path()
-    if out is not None:
-        try:
-            out.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise InvalidInput("--out", None, f"cannot create {out}: {error.strerror}") from error
-        tempfile.tempdir = str(out)  # the engines write Runs of violations into new folders there
+    keep_runs_in(out)
     end = None if report.time_limit is None else time.monotonic() + report.time_limit
 
     def limits() -> Limits:

@@ -24,7 +24,10 @@ _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "ye
 # Integers in the details of a result that are not amounts.
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed"})
 
-_LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal"}
+_LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal", "commit": "entries committed"}
+_SINGULAR = {"entries committed": "entry committed"} | {
+    each: each[:-1] for each in ("states", "steps", "events", "tests", "elections")
+}
 
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
@@ -68,7 +71,7 @@ def label_of(field: str) -> str:
 
 def _amount(field: str, count: int) -> str:
     label = label_of(field)
-    return f"1 {label[:-1]}" if count == 1 and label in ("states", "steps", "events", "tests") else f"{count:,} {label}"
+    return f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
 
 
 def _rejected_by(violation: Mapping[str, object]) -> list[str]:

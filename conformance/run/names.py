@@ -11,11 +11,20 @@ LISTED = 12
 """A longer list of names is not printed where a close one can be suggested."""
 
 
+class UnknownName(InvalidInput):
+    """A `name` is not among the `known` ones. A caller that knows more about such names can word a better message."""
+
+    name: str
+    known: Collection[str]
+
+
 def require_known(where: str, names: Iterable[str], known: Collection[str]) -> None:
-    """Raise InvalidInput for the first unknown name."""
+    """Raise UnknownName for the first unknown name."""
     for name in names:
         if name not in known:
-            raise InvalidInput(where, None, unknown_value(name, known))
+            error = UnknownName(where, None, unknown_value(name, known))
+            error.name, error.known = name, [*known]
+            raise error
 
 
 def unknown_key(key: str, known: Iterable[str]) -> str:

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.catalogue import MAPS, MODELS, model_of, module_file
+from kubeproof.conformance.catalogue import MAPS, MODELS, model_of, module_file, subject_of_bug
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.catalogue import NAMES, digests, require_no_program
 from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.names import similar, unknown_key, unknown_value
+from kubeproof.conformance.run.names import UnknownName, similar, unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import convert, located, parse
 
@@ -61,7 +61,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """
 
     system: str
-    expected: Verdict
+    expected: Verdict = Verdict.HOLDS
     size: dict[str, int] = {}
     options: dict[str, bool | str] = {}
     bugs: list[str] = []
@@ -186,16 +186,35 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
     """
     path = _path(name)
     scenario, lines = _read(path, name)
+    is_shipped, bugs = path.resolve().parent.parent == FOLDER.resolve(), scenario.bugs
     with located(name, lines):
         if node is None:
             require_no_program(scenario.node)
-        elif path.resolve().parent.parent == FOLDER.resolve():
+        elif is_shipped:
             scenario = _neutral(_of(node, scenario))
         elif scenario.refines:
             raise InvalidInput("refines", None, "expected none with --node: specifications apply only to kubeproof's own systems")
         else:
             scenario = _of(node, scenario)
-    return checked(name, scenario, settings, lines)
+    scenario = checked(name, scenario, settings, lines)
+    if bugs and not (is_shipped or scenario.node or scenario.node_options):  # a node checks its own bugs when it starts
+        with located(name, lines):
+            _require_injectable(scenario, bugs)
+    return scenario
+
+
+def _require_injectable(scenario: Scenario, bugs: Sequence[str]) -> None:
+    """Require that the system has these bugs, which are named as in the file. Only its model knows which it has."""
+    try:
+        scenario.model()
+    except UnknownName as error:
+        if error.args[0] != "bugs":
+            raise
+        position = next(position for position, bug in enumerate(bugs) if error.name in switches([bug]))
+        owner = subject_of_bug(error.name)
+        got = f"{bugs[position]!r}{f', a bug of {owner}' if owner else ''}{similar(error.name, error.known)}"
+        problem = f"expected a bug of the system {scenario.system} (`kubeproof bugs --list` lists all), got {got}"
+        raise InvalidInput(f"bugs[{position}]", None, problem) from error
 
 
 def checked(name: str, scenario: Scenario, settings: Iterable[str] = (), lines: Mapping[str, int] = {}) -> Scenario:
@@ -227,17 +246,15 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for position, spec in enumerate(scenario.refines):
         if spec not in MAPS:
             raise InvalidInput(f"refines[{position}]", None, unknown_value(spec, MAPS))
+    ranges = {key: _range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
     for setting in settings:
         if setting.startswith(OF_NODE):
             _set_of_node(scenario, setting)
         else:
-            _set(scenario, setting, options, choices)
-    own_limits = getattr(scenario.maker(), "sizes_max", {})
-    for key, value in scenario.size.items() if type(scenario) is Scenario else ():
-        most = own_limits.get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
-        least = 0 if key in getattr(scenario.maker(), "may_be_zero", ()) else min(1, sizes[key])
-        if not least <= value <= most:
-            raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {value}")
+            _set(scenario, setting, options, choices, ranges)
+    for key, (least, most) in ranges.items():
+        if not least <= scenario.size[key] <= most:
+            raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {scenario.size[key]}")
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", scenario.leaves_out)):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
@@ -246,6 +263,13 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     if "node" in known and scenario.node is None:
         raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command")
     return scenario
+
+
+def _range(scenario: Scenario, key: str, default: int) -> tuple[int, int]:
+    """Return the least and the greatest value of a size."""
+    maker = scenario.maker()
+    most = getattr(maker, "sizes_max", {}).get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
+    return 0 if key in getattr(maker, "may_be_zero", ()) else min(1, default), most
 
 
 def _of(node: str, scenario: Scenario) -> Scenario:
@@ -275,15 +299,22 @@ def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint:
 
 
 def _require_fits(field: str, value: object, default: object, choices: Sequence[str]) -> None:
-    """Require a value of the default's type, or one of the choices."""
+    """Require a value of the default's type, or one of the choices. The empty choice stands for "not set", and is not listed."""
+    named = [each for each in choices if each]
     if type(value) is not type(default):
-        expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(choices)}"}[type(default)]
+        expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(named)}"}[type(default)]
         raise InvalidInput(field, None, f"expected {expected}, got {value}")
     if choices and value not in choices:
-        raise InvalidInput(field, None, unknown_value(str(value), choices))
+        raise InvalidInput(field, None, unknown_value(str(value), named))
 
 
-def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], choices: Mapping[str, Sequence[str]]) -> None:
+def _set(
+    scenario: Scenario,
+    text: str,
+    options: Mapping[str, bool | str],
+    choices: Mapping[str, Sequence[str]],
+    ranges: Mapping[str, tuple[int, int]],
+) -> None:
     """Change a size or an option. Counts are pinned for the options in the file."""
     key, equals, value = text.partition("=")
     if equals and key not in {**scenario.size, **options}:
@@ -301,7 +332,8 @@ def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], choic
     elif equals and key not in options and value.isascii() and value.isdigit() and len(value) < 10:
         scenario.size[key] = int(value)
     else:
-        expected = "true or false" if key in options else "a number"
+        numbers = "from {} to {}".format(*ranges[key]) if key in ranges else "from 0 on"
+        expected = "true or false" if key in options else f"a number {numbers}"
         raise InvalidInput("--set", None, f"expected KEY=VALUE with {expected}, got {text!r}")
 
 
@@ -328,7 +360,10 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         value["bugs"] = value.pop("faults")  # the name of the field before there were faults of the environment
         lines = {field.replace("faults", "bugs", 1): line for field, line in lines.items()}
     with located(name, lines):
-        return convert(value, Scenario), lines
+        scenario = convert(value, Scenario)
+        if "expected" not in value and scenario.property is not None:
+            raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
+    return scenario, lines
 
 
 def _no_scenario(path: Path, name: str, error: Exception) -> str:

@@ -63,7 +63,7 @@ def judge(id_: str, limits: Limits) -> Result:
         return replace(judge_scenario(name, _load(paths[name]), limits), subject=id_)
     if name in known_bugs():
         raise InvalidInput(id_, None, f"no scenario explores this bug; inject it with `kubeproof simulate --bug {id_}`")
-    raise InvalidInput(id_, None, f"no such bug{similar(id_, [*paths, *known_bugs()])}; `kubeproof bugs --list` lists them")
+    raise InvalidInput(id_, None, f"no such bug (`kubeproof bugs --list` lists all){similar(id_, [*paths, *known_bugs()])}")
 
 
 def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:

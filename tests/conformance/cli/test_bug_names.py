@@ -29,3 +29,16 @@ def test_bugs_prints_the_counterexample():
 def test_simulate_injects_a_bug_by_its_name():
     done = commands.run(["simulate", "raft", "--json", "--seed", "3", "--faults", "crash", "--bug", "raft-vote-not-stored"])
     assert json.loads(done.stdout)["property"] == "durable_state"
+
+
+def test_a_misspelt_bug_gets_no_table():
+    done = commands.run(["bugs", "vote_granted_twise"])
+    assert (done.returncode, done.stdout.startswith("INVALID"), done.stdout.endswith("?\n")) == (3, True, True)
+
+
+def test_a_run_that_misses_its_bug_says_so():
+    arguments = ["simulate", "raft", "--events", "300"]
+    done = commands.run([*arguments, "--bug", "raft-vote-not-stored"])
+    assert (done.returncode, "other seeds or faults may" in done.stdout) == (0, True)
+    assert (" 1 election, " in done.stdout, " entries committed, " in done.stdout) == (True, True)
+    assert "other seeds" not in commands.run(arguments).stdout

@@ -91,3 +91,11 @@ def test_wrong_calls_get_one_line(tmp_path: Path, arguments: tuple[str, ...], pr
     assert done.returncode == 3
     assert problem in done.stdout + done.stderr
     assert "Traceback" not in done.stderr
+
+
+def test_out_keeps_the_run_that_sarif_points_to(tmp_path: Path) -> None:
+    arguments = "explore", "register-two-servers", "--out", "runs", "--sarif", "a.sarif"
+    assert commands.run(arguments, tmp_path).returncode == 1
+    [result] = json.loads((tmp_path / "a.sarif").read_text())["runs"][0]["results"]
+    uri = result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
+    assert (uri.startswith("runs/"), (tmp_path / uri).is_file()) == (True, True)

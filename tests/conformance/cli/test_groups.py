@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
+
 from kubeproof.conformance.cli.groups import print_groups
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.verdict import Result, Verdict
+from tests import commands
 
 PROVEN = Result("raft", "proof", Verdict.HOLDS, details=judged_as(["one_leader"]))
 EMPTY = Result("empty", "exploration", Verdict.HOLDS, details=judged_as([]))
@@ -36,3 +39,9 @@ def test_json_has_every_part(capsys):
 
 def test_the_help_lists_each_command_once():
     assert sorted(command.name for commands in GROUPS.values() for command in commands) == sorted(cli.commands)
+
+
+@pytest.mark.parametrize("command", [[], ["explore"], ["record", "etcd"]])
+def test_help_is_also_a_command(command):
+    done = commands.run(["help", *command])
+    assert (done.returncode, done.stdout) == (0, commands.run([*command, "--help"]).stdout)

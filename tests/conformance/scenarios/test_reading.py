@@ -28,7 +28,14 @@ def written(folder: Path, text: str | bytes) -> str:
     [
         ("", ": expected keys and values, got nothing"),
         ("[]", ": expected keys and values, got []"),
-        ("system: register", ": expected the key expected, there is none"),
+        ("expected: holds", ": expected the key system, there is none"),
+        ("system: register\nproperty: reads_a_write", ":2: property: expected `expected: violated` "),
+        ("system: raft\nbugs: [vote_granted_twise]", "got 'vote_granted_twise', did you mean vote_granted_twice"),
+        (
+            "system: failover\nbugs:\n- controller-stale-leader\n- vote_granted_twice",
+            ":4: bugs[1]: expected a bug of the system failover (`kubeproof bugs --list` lists all), "
+            "got 'vote_granted_twice', a bug of raft",
+        ),
         (OWN + "system: [", ":6: "),
         (OWN + "colour: green\n", ":6: colour: expected one of system, expected, size, "),
         (OWN + "propery: x\n", "did you mean property?"),
@@ -129,3 +136,16 @@ def test_an_unknown_name_gets_close_matches(name: str, problem: str) -> None:
         load(name)
     assert problem in str(rejected.value)
     assert len(str(rejected.value)) < 250
+
+
+def test_a_scenario_is_expected_to_hold_by_default(tmp_path: Path) -> None:
+    assert load(written(tmp_path, "system: register")).expected == "holds"
+
+
+@pytest.mark.parametrize(
+    ("setting", "problem"),
+    [("workload=daemonset", "expected one of replicaset, "), ("replicas=-1", "a number from 1 to 64, got 'replicas=-1'")],
+)
+def test_a_wrong_setting_gets_the_possible_values(setting: str, problem: str) -> None:
+    with pytest.raises(InvalidInput, match=problem):
+        load("failover", [setting])

@@ -204,7 +204,7 @@ def test_a_limit_is_unknown() -> None:
 
 
 def test_an_unknown_bug_is_rejected() -> None:
-    with pytest.raises(InvalidInput, match="nope: no such bug; `kubeproof bugs --list` lists them"):
+    with pytest.raises(InvalidInput, match=r"nope: no such bug \(`kubeproof bugs --list` lists all\)"):
         bugs.judge("nope", Limits())
 
 
