@@ -356,8 +356,8 @@ def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way) ->
 
 
 def _place(model: Model, way: Way) -> dict[str, object]:
-    """The actor, the number and the line in the Run of the last step, if the model words its steps."""
-    told = recorded.narrated(model, way)
+    """The actor, the number and the line in the Run of the last step, if the model words its steps and each is a line."""
+    told = recorded.narrated(model, way) if model.record is None else ()
     return {"actor": told[-1].actor, "step": len(way), "line": len(way) + 1} if told else {}
 
 

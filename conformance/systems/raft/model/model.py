@@ -11,6 +11,7 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.systems.raft.model.labels import possible
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, Members, would_campaign
+from kubeproof.conformance.systems.raft.model.narration import narrate
 from kubeproof.conformance.systems.raft.model.prepare import prepared
 from kubeproof.conformance.systems.raft.model.properties import always, sometimes
 from kubeproof.conformance.systems.raft.model.record import record
@@ -63,6 +64,7 @@ def model_of(setup: Setup) -> Model:
         recoverable=recoverable(setup),
         labels=possible(setup),
         describe=describe,
+        narrate=narrate,
         record=lambda actions: record(setup, actions),
         bounds={TERMS: setup.terms},
         set_by={system.MESSAGES: "messages"},

@@ -1,0 +1,157 @@
+"""Steps of Raft as sentences: what happens to a member, what it does in response, and in parentheses its state after that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.explore.system import Action, Local, Narrated, Taken
+from kubeproof.conformance.systems.raft.model import client, member
+from kubeproof.conformance.systems.raft.model.changes import ADD, ADD_LEARNER, LEAVE, REMOVE
+from kubeproof.conformance.systems.raft.model.state import Panicked, Running
+from kubeproof.impl.raft.confchange import ConfChange, ConfChangeV2
+from kubeproof.impl.raft.types import Message, MessageType, StateType
+
+_ROLES = {
+    StateType.StateFollower: "follower",
+    StateType.StatePreCandidate: "pre-candidate",
+    StateType.StateCandidate: "candidate",
+    StateType.StateLeader: "leader",
+}
+_EVENTS = {
+    member.RESTART: "crashes and restarts",
+    member.STOP: "stops permanently",
+    member.CUT_OFF: "is cut off from the others",
+    member.RECONNECT: "reconnects",
+    member.CAMPAIGN: "times out",
+    member.LEASE_ENDS: "has not heard from its leader for an election timeout",
+    member.ELECTION_TIMEOUT: "reaches its election timeout",
+    member.HEARTBEAT: "sends heartbeats",
+    member.PROPOSE: "receives a proposal from a client",
+    member.FORGET_LEADER: "forgets its leader",
+    member.COMPACT: "takes a snapshot and compacts its log",
+    member.WRITTEN: "completes a write to disk",
+    member.WRITE: "completes a write to disk",
+    member.ANSWER: "learns that a write is on disk",
+    member.APPLY: "applies committed entries",
+}
+_CHANGES = {ADD: "make member {} a voter", ADD_LEARNER: "make member {} a learner", REMOVE: "remove member {}"}
+_MESSAGES = {
+    MessageType.MsgProp: "a forwarded proposal",
+    MessageType.MsgVote: "a vote request",
+    MessageType.MsgPreVote: "a pre-vote request",
+    MessageType.MsgSnap: "a snapshot",
+    MessageType.MsgHeartbeat: "a heartbeat",
+    MessageType.MsgHeartbeatResp: "a heartbeat response",
+    MessageType.MsgTimeoutNow: "the order to campaign",
+    MessageType.MsgReadIndex: "a request for a read index",
+    MessageType.MsgReadIndexResp: "a read index",
+}
+_VOTES = {MessageType.MsgVoteResp: "vote", MessageType.MsgPreVoteResp: "pre-vote"}
+
+
+def narrate(path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
+    """Word each step of a path."""
+    return [_narrated(states, action) for states, action in path]
+
+
+def _narrated(states: tuple[Local, ...], action: Action) -> Narrated:
+    if not action.taken:
+        assert action.message is not None
+        body = action.message.body
+        assert isinstance(body, Message)
+        verb = "drops" if action.name == system.DROP else "duplicates"
+        return Narrated("network", f"the network {verb} {_message(body)} to member {body.to}")
+    ends = [each.step.state for each in action.taken]
+    contradictions = dict.fromkeys(each.how for each in ends if isinstance(each, client.Contradicted))
+    # The client's own steps only send a read, or take note of what a member has done.
+    [taken] = [each for each in action.taken if not isinstance(states[each.component], client.Client | client.Contradicted)]
+    actor = f"member {taken.component + 1}"
+    return Narrated(actor, "; ".join([f"{actor} {_predicate(states[taken.component], taken)}", *contradictions]))
+
+
+def _predicate(before: Local, taken: Taken) -> str:
+    cause, after = _cause(taken.cause), taken.step.state
+    if isinstance(after, Panicked):
+        return f"{cause}, and panics: {after.reason}"
+    if not isinstance(before, Running):
+        return f"is down, and misses {cause.removeprefix('receives ')}"
+    if not isinstance(after, Running):
+        return cause
+    sent = [each.body for each in taken.step.sends]
+    responses = [*filter(None, map(_response, sent))]
+    received = taken.cause.body if isinstance(taken.cause, system.Message) else None
+    if responses and isinstance(received, Message) and received.type in (MessageType.MsgVote, MessageType.MsgPreVote):
+        clauses = responses  # they name the candidate and the term
+    elif received is not None and after == before and not sent:
+        clauses = [cause, "changes nothing"]
+    else:
+        clauses = [cause, *_changes(before, after), *responses]
+    *first, last = clauses
+    state = str(after).replace(after.role.name, f"{_ROLES[after.role]},", 1)
+    return f"{', '.join(first)}{', and ' if first else ''}{last} ({state})"
+
+
+def _cause(cause: system.Event | system.Message) -> str:
+    if isinstance(cause, system.Message):
+        if isinstance(cause.body, client.Ask):
+            return f"receives read {cause.body.read} from a client{' again' if cause.body.again else ''}"
+        assert isinstance(cause.body, Message)
+        return f"receives {_message(cause.body)}"
+    argument: Any = cause.argument
+    match cause.name:
+        case member.CHANGE:
+            return f"receives a proposal to {_membership(argument)}"
+        case member.TRANSFER:
+            return f"receives a request to transfer leadership to member {argument}"
+        case member.REPORT_SNAPSHOT:
+            return f"learns that its snapshot for member {argument[0]} {'was delivered' if argument[1] else 'has failed'}"
+    return _EVENTS[cause.name]
+
+
+def _membership(change: ConfChange | ConfChangeV2) -> str:
+    if change == LEAVE:
+        return "leave the joint configuration"
+    singles = change.changes if isinstance(change, ConfChangeV2) else (change,)
+    return " and ".join(_CHANGES[each.type].format(each.node_id) for each in singles)
+
+
+def _message(body: Message) -> str:
+    """Return a message as a noun, with its term and its sender."""
+    if body.type in _VOTES:
+        what = f"a {'rejected ' if body.reject else ''}{_VOTES[body.type]}"
+    elif body.type is MessageType.MsgApp:
+        indexes = [each.index for each in body.entries]
+        entries = (
+            f"entries {indexes[0]} to {indexes[-1]}" if len(indexes) > 1 else f"entry {indexes[0]}" if indexes else "no entry"
+        )
+        what = f"an append ({entries}, commit {body.commit})"
+    elif body.type is MessageType.MsgAppResp:
+        what = f"{'a rejection' if body.reject else 'an acknowledgement'} of index {body.index}"
+    else:
+        what = _MESSAGES.get(body.type, body.type.name)
+    return f"{what}{f' for term {body.term}' if body.term else ''} from member {body.from_}"
+
+
+def _changes(before: Running, after: Running) -> Iterator[str]:
+    if after.role is not before.role or after.term != before.term:
+        yield f"becomes {_ROLES[after.role]} in term {after.term}"
+    if after.commit > before.commit:
+        yield f"commits up to index {after.commit}"
+    if after.config.voters != before.config.voters:
+        yield f"changes its voters to {after.config.voters}"
+
+
+def _response(body: object) -> str | None:
+    """Return what a member decides by sending a message, if that is a decision."""
+    if isinstance(body, client.Served):
+        return f"serves read {body.read} at index {body.index}"
+    if not isinstance(body, Message):
+        return None
+    if body.type in _VOTES:
+        vote = _VOTES[body.type]
+        return f"{f'refuses to {vote}' if body.reject else f'{vote}s'} for member {body.to} in term {body.term}"
+    if body.type is MessageType.MsgAppResp:
+        return f"{'rejects' if body.reject else 'acknowledges'} index {body.index}"
+    return None
