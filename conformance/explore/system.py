@@ -204,10 +204,14 @@ class Action(NamedTuple):
 
 
 class Narrated(NamedTuple):
-    """A step for people: who takes it, and a sentence with all that it does."""
+    """A step for people: who takes it, and a sentence with all that it does.
+
+    `conflict` names the objects that contradict each other after the step, if any. It follows the message of a violation.
+    """
 
     actor: str
     sentence: str
+    conflict: str = ""
 
 
 class Default(int):

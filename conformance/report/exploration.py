@@ -39,7 +39,9 @@ def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
     if details.get("counterexample"):
         return lines + (_bounds(bounds) if details.get("needs_all_steps") else [])
     within = ", ".join(f"{printable(name)}={each['value']}" for name, each in bounds.items())
-    unseen = "not reached so far" if not details.get("complete") else f"not within {within}" if bounds else "cannot happen"
+    unseen = (
+        "not reached so far" if not details.get("complete") else f"not reachable within {within}" if bounds else "cannot happen"
+    )
     for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
         steps = cast(list[str] | None, seen["steps"])
         lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {steps_text(len(steps))}'}: {seen['sentence']}")
@@ -56,7 +58,7 @@ def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
 
 
 def _bounds(bounds: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """The steps that each bound has dropped, and how to explore them."""
+    """The transitions that each bound has pruned, and how to explore them."""
     if not bounds:
         return []
     counts = ", ".join(f"{each['dropped']:,} by {name}={each['value']}" for name, each in bounds.items())
@@ -64,7 +66,7 @@ def _bounds(bounds: Mapping[str, Mapping[str, Any]]) -> list[str]:
     others = [name for name, each in bounds.items() if not each["is_size"]]
     ways = [f"use --set {' '.join(sizes)}"] if sizes else []
     ways += [f"raise {', '.join(others)} in the model"] if others else []
-    return [INDENT + printable(f"dropped steps: {counts}; to explore more, {', or '.join(ways)}")]
+    return [INDENT + printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
 
 
 def _refinement(spec: str, found: Mapping[str, object]) -> str:

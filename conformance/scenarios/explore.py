@@ -140,7 +140,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             found.details |= _observed(name, scenario, exploration, limits)
         else:
             found.details |= evidence(name, scenario, model, violation)
-            found.violate(violation.property, f"{violation.sentence} Violated after {steps_text(len(violation.way))}.")
+            found.violate(violation.property, message_of(model, violation))
         judge(found, exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
             found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
@@ -323,6 +323,13 @@ def _never(counts: Counter[str]) -> list[str]:
 
 
 # ---- the counterexample
+
+
+def message_of(model: Model, violation: Violation) -> str:
+    """Return what should hold, after how many steps it does not, and for which objects if the model names them."""
+    told = recorded.narrated(model, violation.way)
+    conflict = f": {told[-1].conflict}" if told and told[-1].conflict else ""
+    return f"{violation.sentence} Violated after {steps_text(len(violation.way))}{conflict}."
 
 
 def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) -> dict[str, object]:

@@ -111,7 +111,7 @@ def _events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
     events = [_event(model, action, state) for action, state in way]
-    for event, (actor, sentence) in zip(events, narrated(model, way), strict=False):
+    for event, (actor, sentence, _) in zip(events, narrated(model, way), strict=False):
         event.actor, event.args = actor, {**(event.args or {}), SENTENCE: sentence}
     return events
 

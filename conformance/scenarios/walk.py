@@ -8,9 +8,9 @@ import msgspec
 
 from kubeproof.conformance.explore.walks import LENGTH, Walker
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict, steps_text
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios import coverage
-from kubeproof.conformance.scenarios.explore import Violation, evidence
+from kubeproof.conformance.scenarios.explore import Violation, evidence, message_of
 from kubeproof.conformance.scenarios.findings import Findings
 from kubeproof.conformance.scenarios.scenario import Scenario
 
@@ -28,7 +28,7 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
         if wrong is not None:
             violation = Violation(wrong.property.id, wrong.property.sentence, wrong.way, [], is_safety=True)
             found.details |= evidence(name, scenario, model, violation) | {"walks": wrong.walks}
-            found.violate(violation.property, f"{violation.sentence} Violated after {steps_text(len(violation.way))}.")
+            found.violate(violation.property, message_of(model, violation))
         elif all(each.id in found.not_judged for each in model.always):
             found.message = "nothing could fail: expected a property that applies in always, as walks check no others"
         elif not walker.taken:

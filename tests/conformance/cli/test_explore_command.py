@@ -26,7 +26,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     first, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
     assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
-    assert dropped.startswith("dropped steps: ")
+    assert dropped.startswith("transitions pruned by bounds: ")
     assert events.startswith("events: ")
     assert "elector_crash" in events
     assert never == "never under these bounds: conflict, fell back from the fast path"

@@ -144,10 +144,13 @@ def test_only_without_dropped_steps_something_cannot_happen() -> None:
     assert (free.details["bounds"], "cannot happen: It is five." in text(free)) == ({}, True)
     by_budget = explored(fields=fields, events='[Event("count", costs="c")]')
     assert by_budget.details["bounds"] == {"c": {"value": 2, "dropped": 1, "is_size": False}}
-    assert "not within c=2: It is five.\n          dropped steps: 1 by c=2; to explore more, raise c in" in text(by_budget)
+    assert (
+        "not reachable within c=2: It is five.\n          transitions pruned by bounds: 1 by c=2; to explore more, raise c in"
+        in text(by_budget)
+    )
     by_itself = explored(fields=fields, events='[Event("count")]', step='Step(state + 1, beyond="top" if state == 3 else None)')
     assert (by_itself.verdict, by_itself.details["distinct"]) == (Verdict.HOLDS, 4)
-    assert "not within top=3: It is five." in text(by_itself)
+    assert "not reachable within top=3: It is five." in text(by_itself)
 
 
 def test_a_resumed_search_counts_the_same(tmp_path: Path) -> None:

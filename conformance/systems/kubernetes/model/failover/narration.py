@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     USER,
     Task,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, running_containers
 from kubeproof.conformance.systems.kubernetes.sentences import Write, sentence
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
@@ -39,10 +39,10 @@ _COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
 
 
 def narrate(
-    moves: Callable[[State], list[Move]], masters: int, etcd: str, path: Sequence[tuple[tuple[Local, ...], Action]]
+    moves: Callable[[State], list[Move]], masters: int, etcd: str, fault: str, path: Sequence[tuple[tuple[Local, ...], Action]]
 ) -> list[Narrated]:
     """Word each step of a path."""
-    narrator, found = _Narrator(masters, etcd), []
+    narrator, found = _Narrator(masters, etcd, fault), []
     for (state,), action in path:
         event = action.taken[0].cause
         assert isinstance(state, State)
@@ -62,8 +62,8 @@ def describe(state: State) -> str:
 class _Narrator:
     """Knows the names of pods, nodes and leaders at a point of a path."""
 
-    def __init__(self, masters: int, etcd: str) -> None:
-        self._masters, self._etcd = masters, etcd
+    def __init__(self, masters: int, etcd: str, fault: str) -> None:
+        self._masters, self._etcd, self._fault = masters, etcd, fault
         self._names: dict[str, str] = {}
         self._numbers = count(1)
         self._terms = {MANAGER: 0, SCHEDULER: 0}
@@ -77,10 +77,13 @@ class _Narrator:
         if move.begun is not None and not move.begun.is_in_flight:
             text += f"; {self._missing(move.begun)}"
         text += "".join([f"; then {_removed(each)}" for each in move.removals])
-        narrated = Narrated(*[TOKEN.sub(lambda found: self._name(found[0]), each) for each in (actor, text)])
+        actor, text = self._named(actor), self._named(text)
         for renaming in filter(None, move.renamings):
             self._names = {new: self._name(old) for old, new in renaming.items()}
-        return narrated
+        return Narrated(actor, text, self._named(_running_twice(move.after)))
+
+    def _named(self, text: str) -> str:
+        return TOKEN.sub(lambda found: self._name(found[0]), text)
 
     def _name(self, token: str) -> str:
         if token not in self._names:
@@ -123,8 +126,18 @@ class _Narrator:
             case faults.API_SERVER | faults.ETCD_LEADER:
                 return self._unanswered(move, did if any(writes) else "", state)
             case faults.RESTORE:
-                return "etcd", _restored(move.effect.outside)
+                return "etcd", f"{self._quorum_lost(state)}; {_restored(move.effect.outside)}"
         return process, did
+
+    def _quorum_lost(self, state: State) -> str:
+        if self._fault != faults.MACHINE:
+            return "etcd loses its quorum"
+        # The machines are interchangeable, so they have no names.
+        lost = state.past.lost_machines + 1
+        one_of = f"{'one' if lost == 1 else 'another'} of the {self._masters} control-plane nodes"
+        machine = "the only control-plane node" if self._masters == 1 else one_of
+        left = f"{self._masters - lost} of {sentences.counted(self._masters, 'member')}"
+        return f"{machine} is lost with its member of etcd; with {left}, etcd loses its quorum"
 
     def _deposed(self, move: Move) -> str:
         kind = move.task.process
@@ -232,6 +245,29 @@ def _intended(requests: Items) -> str:
 
 def _restored(changes: Iterable[Change]) -> str:
     old, new = ({each.key: each.value for each in side if each} for side in zip(*changes, strict=True)) if changes else ({}, {})
-    undone = [sentences.of_change(old.get(key), new.get(key)) for key in old | new]
+    undone = [_undone(old.get(key), new.get(key)) for key in old | new]
     effect = sentence("which", undone) if undone else "which has all writes"
-    return f"etcd loses its quorum; an administrator restores the backup, {effect}; all components restart"
+    return f"an administrator restores the backup, {effect}; all components restart"
+
+
+def _undone(current: Object | None, restored: Object | None) -> Write:
+    """Return what a restore does to an object. The status of a pod follows from its binding."""
+    if (
+        current
+        and restored
+        and current["kind"] == "Pod"
+        and current["spec"].get("nodeName")
+        and not restored["spec"].get("nodeName")
+    ):
+        also = ", and its deletion" if is_deleted(current) and not is_deleted(restored) else ""
+        return Write("lose", f"the binding of {sentences.name_of(current)}", f"to {current['spec']['nodeName']}{also}")
+    return sentences.of_change(current, restored)
+
+
+def _running_twice(state: State) -> str:
+    """Return which pods have containers that run more than once, and where."""
+    nodes: dict[str, list[str]] = {}
+    for each in running_containers(state.items):
+        nodes.setdefault(each.name, []).append(each.node)
+    twice = {name: places for name, places in nodes.items() if len(places) > 1}
+    return "; ".join(f"containers of pod {name} run on {' and on '.join(places)}" for name, places in twice.items())

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, WRITES_LOST
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, image_of, of, running_containers
@@ -56,6 +56,17 @@ HAZARDS = {
 }
 PREVENTIONS = {name: each.prevention for name, each in HAZARDS.items()}
 CONVERGES = "no_lost_pod"
+
+
+def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
+    """Return what prevents each hazard. For an outage, that depends on how the control plane fails, and how often."""
+    if fault == RESTORE:
+        outage = "none, as this fault takes etcd's quorum at any size; fault=machine shows how many lost nodes a cluster survives"
+    elif etcd == STACKED:
+        outage = f"{2 * faults + 1} or more control-plane nodes, so that a majority of etcd's members survives"
+    else:
+        outage = f"{faults + 1} or more control-plane nodes, so that an API server survives"
+    return PREVENTIONS | {"outage": outage}
 
 
 class Facts(NamedTuple):

@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults as of
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS, Properties
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, UPDATES, Move, Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
@@ -129,9 +129,9 @@ def model(
         recoverable=(properties.convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_of_nodes and not outages else {},
-        preventions=PREVENTIONS,
+        preventions=preventions(fault, faults, etcd),
         describe=describe,
-        narrate=partial(narrate, cluster.moves, masters, etcd),
+        narrate=partial(narrate, cluster.moves, masters, etcd, fault),
         is_whole=True,
     )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -244,3 +245,31 @@ def test_a_forbidden_hazard_is_a_violation() -> None:
 def test_the_steps_of_small_clusters_are_sentences() -> None:
     evidence = explore("api-lost-update", [], Limits()).as_json()["evidence"]
     assert all("Lease l" in each["what"] for each in evidence)  # type: ignore[attr-defined]
+
+
+def hazards(*settings: str) -> dict[str, Any]:
+    result: Any = explore("failover", ["deletions=0", *settings], Limits())
+    return {each["id"]: each for each in result.details["observable"]}
+
+
+def test_a_lost_quorum_has_its_cause_and_its_effect() -> None:
+    found = hazards("fault=machine", "masters=2")
+    assert found["outage"]["steps"][0].startswith("1. one of the 2 control-plane nodes is lost with its member of etcd; with 1 ")
+    assert found["outage"]["prevention"].startswith("3 or more control-plane nodes")
+    assert "which loses the binding of pod web-1 to node-" in " ".join(found["duplicate_pod"]["steps"])
+
+
+def test_more_machines_are_advised_only_if_they_help() -> None:
+    def advice(**settings: Any) -> str:
+        return model(**settings).preventions["outage"]
+
+    assert advice(fault="restore").startswith("none, ")
+    assert advice(fault="machine", faults=2).startswith("5 or more ")
+    assert advice(fault="machine", masters=1, etcd="external").startswith("2 or more ")
+
+
+def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
+    path = tmp_path / "own.yaml"
+    path.write_text("system: failover\noptions: {fault: node, workload: statefulset}\nbugs: [evicted_pods_forgotten]\n")
+    message = explore(str(path), [], Limits()).message
+    assert re.search(r"steps: containers of pod web-0 run on node-\d and on node-\d\.$", message)
