@@ -69,7 +69,9 @@ class Deployment:
         except BaseException:
             endpoint.close()
             raise
-        self._log.note("process", f"replica {number} starts", number)
+        actor = self._test.actor(number)
+        is_restart = number > 1 and actor == self._test.actor(number - 1)
+        self._log.note("process", f"{actor} {'restarts' if is_restart else 'starts'}", number)
         self._is_starting = True
         self._lock_step.disturb()
         return self._replicas[-1]
@@ -111,7 +113,7 @@ class Deployment:
         paused = [each for each in self._replicas if each.is_paused and not each.is_killed]
         if not (paused and self._is_starting):
             how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
-            self._log.note("process", f"replica {leader.number} {how}", leader)
+            self._log.note("process", f"{self._test.actor(leader.number)} {how}", leader)
             if self._is_starting and leader.number == 1:
                 raise self._log.ended("no-start", f"the operator {how} while it started", leader)
             raise self._log.ended("exit", f"the operator {how}", leader)

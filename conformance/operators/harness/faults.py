@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Operator, Point
 from kubeproof.conformance.operators.harness.record import USER, Record, Write
+from kubeproof.conformance.systems.kubernetes.sentences import named
 
 AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
 SENTENCES: dict[FaultKind, str] = {
-    "kill-before": "the operator is killed before {write}",
-    "kill-after": "the operator is killed after {write}",
-    "reject": "the API server rejects {write} with 500",
-    "lose-response": "the API server applies {write}, but responds with 504",
-    "lag": "all watches of the operator lag from {write} on",
-    "pause": "the leader is paused at {write}, another replica takes over, and the write arrives a step later",
+    "kill-before": "the operator is killed before it {writes}",
+    "kill-after": "the operator is killed after it {writes}",
+    "reject": "the API server responds with 500 when the operator tries to {write}",
+    "lose-response": "the operator {writes}, but the API server responds with 504",
+    "lag": "all watches of the operator lag once it {writes}",
+    "pause": "the leader is paused while it {writes}, another replica takes over, and the write arrives a step later",
     "hold": "the operator's watch of {resource} stalls during {steps}",
     "expire": "the operator's watches miss {steps}, and end with 410 Gone",
     "down": "the operator is down during {steps}",
@@ -23,17 +24,27 @@ SENTENCES: dict[FaultKind, str] = {
 }
 
 
-def describe(fault: Fault) -> str:
-    """A fault as a sentence, without its capital and its full stop."""
-    write = ""
+def describe(fault: Fault, kinds: Mapping[str, str]) -> str:
+    """A fault as a sentence, without its capital and its full stop. `kinds` has the kinds of resources."""
+    write = writes = ""
     if point := fault.point:
-        name = "" if point.name == ANY_NAME else f" {point.name}"
-        when = f"in step {point.step}" if point.step else "before the first step"
-        write = f"its {point.verb} of {point.resource}{name}{f' (number {point.number})' * (point.number > 1 or not name)} {when}"
+        verb = point.verb.removesuffix("collection")
+        when = f"in step {point.step}" if point.step else "during start-up"
+        rest = f"{_target(point, kinds)} {when}"
+        write, writes = f"{verb} {rest}", f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
     changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
-    sentence = SENTENCES[fault.kind].format(write=write, steps=steps, resource=fault.resource, changes=changes)
+    sentence = SENTENCES[fault.kind].format(write=write, writes=writes, steps=steps, resource=fault.resource, changes=changes)
     return sentence + ", with the status that followed" * fault.with_status
+
+
+def _target(point: Point, kinds: Mapping[str, str]) -> str:
+    resource, _, subresource = point.resource.partition("/")
+    kind, part = kinds.get(resource, resource), f"the {subresource} of " * bool(subresource)
+    if point.name == ANY_NAME:
+        return f"{part}any {kind} (write {point.number})"
+    namespace, _, name = point.name.rpartition("/")
+    return f"{part}{named(kind, name, namespace)}" + f" (write {point.number})" * (point.number > 1)
 
 
 def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:

@@ -104,3 +104,7 @@ class OperatorTest(NamedTuple):
     seed: int = 0
     patience_s: float = 5.0
     startup: frozenset[str] = frozenset()
+
+    def actor(self, replica: int) -> str:
+        """Return what sentences call a replica. Only after a pause are there two at the same time, which need numbers."""
+        return f"replica {replica}" if any(each.kind == "pause" for each in self.faults) else "the operator"

@@ -90,6 +90,7 @@ class Play:
             writes=tuple(writes[: self._log.judged] if self._ending.invariants else writes),
             timeline=self._log.timeline,
             reached=tuple(self._points.reached),
+            kinds=self._points.kinds,
             denied=tuple(self._service.denied),
             startup=frozenset(self._deployment.startup),
             observed=frozenset(self._log.observed),
@@ -225,7 +226,7 @@ class Play:
     def _reach(self, index: int) -> Fault:
         fault = self._test.faults[index]
         self._points.reached[index] = len(self._cluster.writes)
-        self._log.note("fault", describe(fault), self._lock_step.leader)
+        self._log.note("fault", describe(fault, self._points.kinds), self._lock_step.leader)
         self._lock_step.disturb()
         return fault
 

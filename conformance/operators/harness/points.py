@@ -20,10 +20,13 @@ class Points:
         self._counts = Counter[Point]()
         self.reached: list[int | None] = [None] * len(faults)
         """For each fault the number of writes before it."""
+        self.kinds: dict[str, str] = {}
+        """The kind of each resource that the operator has tried to write."""
 
     def next(self, step: int, verb: str, subresource: str, change: Change) -> Point:
         """The point of a write that is about to happen."""
         key, prefix = change.key, change.value["metadata"].get("generateName", "")[:PREFIX_MAX]
+        self.kinds[key.resource] = change.value.get("kind", key.resource)
         is_generated = prefix and key.name[:-SUFFIX] == prefix
         name = "/".join(filter(None, (key.namespace, f"{prefix}*" if is_generated else key.name)))
         return self._numbered(Point(step, verb, "/".join(filter(None, (key.resource, subresource))), name, 0))

@@ -114,6 +114,8 @@ class Record(NamedTuple):
     """The sum of these times."""
     processor_s: float = 0.0
     """The processor time of the harness and the operator together."""
+    kinds: Mapping[str, str] = {}
+    """The kind of each resource that the operator has tried to write."""
 
 
 class Judge(Protocol):

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.operators.harness.faults import describe, second_faults, single_faults
-from kubeproof.conformance.operators.harness.inputs import AT_WRITES, Fault, FaultKind, OperatorTest
+from kubeproof.conformance.operators.harness.inputs import AT_WRITES, Fault, FaultKind, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Record
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.tests.conformance.operators.harness.widgets import (
@@ -43,6 +43,8 @@ def test_an_interrupted_pass_is_never_finished(fault: Fault, left: list[str]) ->
     record = run(operator("first-only"), fault, judge=Counts([2]))
     assert (record.ending.reason, record.ending.step, record.reached) == ("unexpected-state", 1, (2,))
     assert maps(record.states[-1]) == left
+    restarts = ["the operator restarts"] * fault.kind.startswith("kill")
+    assert [each.text for each in record.timeline if each.kind == "process"] == ["the operator starts", *restarts]
 
 
 @pytest.mark.parametrize(
@@ -129,6 +131,7 @@ def test_a_late_write_arrives_although_two_replicas_cannot_run(shared: str, tmp_
     record = run(operator("elect", "counts", option), at("pause", "a-*"), judge=Counts([2]))
     assert record.ending.reason == "unexpected-state"
     assert [replica == 1 for replica, _, _ in written(record)] == [False, False, True]
+    assert "replica 2 starts" in [each.text for each in record.timeline]
 
 
 def test_an_exit_after_an_error() -> None:
@@ -163,13 +166,25 @@ def test_points_of_invented_names_have_no_name() -> None:
 
 def test_the_faults_of_an_operator() -> None:
     tested = operator("elect", steps=[CREATE, DELETE])
-    faults = single_faults(tested, [run(tested, judge=Counts([2, 0]))])
+    record = run(tested, judge=Counts([2, 0]))
+    faults = single_faults(tested, [record])
     at_writes = [f"{kind} 1 create configmaps default/a-{number} #1" for kind in AT_WRITES for number in (1, 2)]
     holds = [f"hold {steps} {resource}" for steps in ("1", "1-2", "2") for resource in ("configmaps", WIDGETS)]
     others = [f"{kind} {steps}" for kind in ("expire", "down") for steps in ("1", "1-2", "2")]
     assert sorted(map(str, faults)) == sorted(at_writes + holds + others)
-    assert len({*map(describe, faults)}) == len(faults)
-    assert describe(faults[0]) == "the operator is killed before its create of configmaps default/a-1 in step 1"
+    assert len({describe(each, record.kinds) for each in faults}) == len(faults)
+    assert describe(faults[0], record.kinds) == "the operator is killed before it creates ConfigMap a-1 in step 1"
+
+
+@pytest.mark.parametrize(
+    ("point", "text"),
+    [
+        (Point(2, "patch", "shops/status", "other/a", 2), "patches the status of Shop other/a (write 2) in step 2"),
+        (Point(0, "deletecollection", "shops", "*", 1), "deletes any Shop (write 1) during start-up"),
+    ],
+)
+def test_a_fault_names_its_write(point: Point, text: str) -> None:
+    assert describe(Fault("kill-after", point.step, point), {"shops": "Shop"}) == f"the operator is killed after it {text}"
 
 
 @pytest.mark.parametrize("kinds", [("pause",), pytest.param((), marks=pytest.mark.slow)], ids=["pause", "all"])
