@@ -76,9 +76,9 @@ class FactServer(Server):
 
     def last_append(self) -> Evidence | None:
         """Where the log has last changed."""
-        what = f"node {self.id} has the entries up to {self.log.last}, the last of term {self.log.last_term()}"
+        what = f"node {self.id} has last log index {self.log.last}, of term {self.log.last_term()}"
         if self.durable.log.last < self.log.last:
-            what += f", but has stored only those up to {self.durable.log.last}"
+            what += f", but has stored only up to index {self.durable.log.last}"
         return Evidence(self.log_line, what) if self.log_line else None
 
 

@@ -48,7 +48,9 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
         return safety.too_few_votes(node, node.members, tuple(sorted(voters)), votes.values())
 
     needs = f"the votes of a majority in term {term}"
-    raise Premature(needs, lambda incomplete: _blame(cluster, node, options, voters, incomplete, needs) or violation())
+    raise Premature(
+        needs, lambda incomplete: _blame(cluster, node, options, voters, incomplete, needs, "become leader") or violation()
+    )
 
 
 def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
@@ -145,11 +147,19 @@ def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: 
         return safety.too_few_holders(node, members, log.last, holders, shown)
 
     needs = f"entry {log.last} on a majority"
-    return Premature(needs, lambda incomplete: _blame(cluster, node, options, holders, incomplete, needs) or violation())
+    return Premature(
+        needs, lambda incomplete: _blame(cluster, node, options, holders, incomplete, needs, "committed") or violation()
+    )
 
 
 def _blame(
-    cluster: FactCluster, node: FactServer, options: Iterable[Membership], have: set[str], incomplete: Container[str], needs: str
+    cluster: FactCluster,
+    node: FactServer,
+    options: Iterable[Membership],
+    have: set[str],
+    incomplete: Container[str],
+    needs: str,
+    deed: str,
 ) -> CannotBeJudged | None:
     """What the trace lacks, if that may be why the nodes are no quorum."""
     causes: tuple[tuple[Callable[[str], bool], str], ...] = (
@@ -157,7 +167,8 @@ def _blame(
         (lambda each: each in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
             lambda each: each in cluster.nodes and not cluster.nodes[each].held and not cluster.nodes[each].durable.term,
-            "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; if not, this is a bug",
+            "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; "
+            f"if they are connected, the library has a bug: node {node.id} has {deed} without a quorum",
         ),
     )
     for is_cause, advice in causes:

@@ -71,7 +71,9 @@ class Replica:
 
     def last_vote(self) -> Evidence | None:
         """Where the node's present vote was cast."""
-        return Evidence(self.vote_line, f"node {self.id} votes for {self.vote} in term {self.term}") if self.vote_line else None
+        return (
+            Evidence(self.vote_line, f"node {self.id} votes for node {self.vote} in term {self.term}") if self.vote_line else None
+        )
 
     def lacks(self, members: Container[str], guards: QuorumGuards) -> Guard | None:
         """What keeps the members from being a quorum: they must be a majority of both halves of the configuration in force."""

@@ -46,7 +46,8 @@ def require_newer_term(node: Replica, term: int) -> None:
 def require_no_other_vote(node: Replica, candidate: str) -> None:
     """A node keeps the vote of its term."""
     if node.vote not in ("", candidate):
-        reason = f"it votes a second time in term {node.term}" if candidate else f"it withdraws its vote in term {node.term}"
+        deed = f"votes for node {candidate}" if candidate else "withdraws its vote"
+        reason = f"it {deed} in term {node.term} after it has voted for node {node.vote}"
         evidence, guard = (node.last_vote(),), guards.VOTED_FOR_NO_OTHER
         raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
 
@@ -55,7 +56,7 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
     """A vote counts for ever, whatever the voter forgets."""
     first, other = ledger.votes.setdefault((term, voter), (candidate, where))
     if first != candidate:
-        reason = f"node {voter} has voted for two candidates in term {term}"
+        reason = f"node {voter} has voted for two candidates in term {term}: node {first} and node {candidate}"
         raise Violation(ONE_VOTE_PER_TERM, voter, reason, "message.to", first, candidate, (other,), guards.VOTED_FOR_NO_OTHER)
 
 

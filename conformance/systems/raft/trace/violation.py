@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.raft.trace.guards import Guard
+from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
 from kubeproof.conformance.systems.raft.trace.properties import Property
 
 __all__ = ["CannotBeJudged", "Evidence", "Violation", "shortened"]
@@ -58,6 +58,8 @@ class Violation(Rejected):
         if self.happened:
             who = f"node {self.node}"
             sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
+            if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
+                return self.reason if self.reason.startswith(who) else sentence
             return sentence + (f"; expected {self.expected}, got {self.seen}" if self.expected else "")
         return (
             f"event {self.event}, node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}; "

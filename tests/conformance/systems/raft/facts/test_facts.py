@@ -241,12 +241,25 @@ def test_a_damaged_trace_is_invalid(facts: list[Fact], advice: str) -> None:
     assert advice in explanation
 
 
+def test_a_second_vote_names_both_candidates() -> None:
+    facts = [*(say(each, "start", voters=VOTERS) for each in VOTERS), *(say(2, "vote", term=1, vote=each) for each in (1, 3))]
+    assert outcome(facts)[1].startswith("node 2 votes for node 3 in term 1 after it has voted for node 1")
+    assert "expected" not in outcome(facts)[1]
+
+
+def test_a_silent_node_may_be_a_bug_of_the_library() -> None:
+    facts = [*(say(each, "start", voters=VOTERS) for each in VOTERS), *elect(1, 1, 2)]
+    verdict, explanation = outcome([*facts, say(1, "append", index=1, entries=[A]), say(1, "commit", index=1)])
+    assert verdict == "invalid"
+    assert explanation.endswith("the library has a bug: node 1 has committed without a quorum")
+
+
 def test_a_violation_names_both_causes(tmp_path: Path) -> None:
     (tmp_path / "log").write_bytes(text(BUGS["a lost vote"][1]))
     assert [each.strip() for each in check_lines(check_file(str(tmp_path / "log"), None, Limits()))[1:4]] == [
         "durable_state: node 2 has lost its vote for node 1 in term 1 in a restart",
         "line 5: node 2 votes for node 1 in term 1",
-        "line 12: node 2 restarts in term 1 without a vote, and has the entries up to 1",
+        "line 12: node 2 restarts in term 1 without a vote, and its last log index is 1",
     ]
 
 

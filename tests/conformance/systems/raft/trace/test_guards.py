@@ -503,7 +503,7 @@ def test_a_result_tells_it(tmp_path: Path) -> None:
             writer.write(event)
     result = check_file(str(path), None, Limits())
     assert result.as_json()["guard"] == {"spec": "raft", "action": "grant_vote", "guard": "voted_for_no_other"}
-    assert str(result.as_json()["reason"]).startswith("it votes a second time")
+    assert re.fullmatch(r"it votes for node \d in term \d after it has voted for node \d", str(result.as_json()["reason"]))
     assert "rejected by raft.grant_vote: guard voted_for_no_other fails" in lines_for_people(result)[2]
 
 
