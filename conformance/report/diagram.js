@@ -1,6 +1,6 @@
 // Space-time diagrams: a lane for each actor, events from left to right. Only the visible part is drawn, so that long Runs stay fast.
 "use strict";
-const STEP_MIN = 14, STEP_MAX = 44, LANE = 46, TOP = 22, NAMES_MIN = 86, LETTER = 7.3;
+const STEP_MIN = 14, STEP_MAX = 64, LANE = 46, TOP = 22, NAMES_MIN = 86, LETTER = 7.3;
 
 function diagram(place) {
   const run = JSON.parse(place.querySelector("script").textContent);
@@ -54,9 +54,11 @@ function diagram(place) {
       parts.push(line, svg("circle", { class: `arrow${lost ? " lost" : ""}${marked}`, cx: x(end), cy: y(to), r: lost ? 1 : 2.5 }));
     }
     for (let number = first; number < last; number++) {
-      const state = `${number === now ? " now" : ""}${number === run.violation ? " wrong" : ""}` || (matches(number) ? "" : " faded");
+      const state = `${number === now ? " now" : ""}${number === run.violation ? " wrong" : run.causes.includes(number) ? " cause" : ""}` || (matches(number) ? "" : " faded");
       const dot = svg("circle", { class: `event${state}`, cx: x(number), cy: y(events[number].actor), r: 4, "data-event": number });
       dot.append(svg("title", {}, `${actors[events[number].actor]}: ${events[number].action}`)); parts.push(dot);
+      const { action, actor } = events[number];
+      if (run.labelled && action.length * LETTER < spacing) parts.push(svg("text", { class: "label", x: x(number), y: y(actor) + 17 }, action));
     }
     parts.push(svg("rect", { x: 0, y: 0, width: names, height, class: "margin" }));
     actors.forEach((name, actor) => {
@@ -82,7 +84,13 @@ function diagram(place) {
   function describe() {
     const event = events[now], what = element("div", { class: "what" });
     what.append(element("b", {}, event.sentence ?? `${actors[event.actor]}: ${event.action}`), ` line ${event.line}${event.time === null ? "" : `, ${event.time} ms`} `);
-    for (const part of [event.args, event.message]) if (part) what.append(element("span", {}, `${JSON.stringify(part)} `));
+    const parts = [event.args, event.message].filter(Boolean).map((part) => element("span", {}, `${JSON.stringify(part)} `));
+    if (event.sentence && parts.length) {  // without a sentence, the JSON is all that describes the event
+      const raw = element("details", {});
+      raw.open = below.querySelector("details")?.open ?? false;
+      raw.append(element("summary", {}, "JSON"), ...parts);
+      what.append(raw);
+    } else what.append(...parts);
     const states = actors.flatMap((name, actor) => {
       const shown = shownBy[actor].filter((number) => number <= now);
       return shown.length ? [stateOf(name, events[shown.at(-1)].states[name], events[shown.at(-2)]?.states[name], shown.at(-1) === now)] : [];

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -12,10 +12,12 @@ import msgspec
 from kubeproof.conformance.run.run import Event, Header, RunReader
 
 NETWORK = "network"
+FACTS = "raft-facts"
 EVENTS_MAX = 10_000
 """A page or a terminal shows so many events at most: those before the violation, or the first ones."""
 AFTER_VIOLATION = 100
 ROLES = {"StateLeader": "leader", "StateCandidate": "candidate", "StatePreCandidate": "candidate"}
+ROLES |= {"leader": "leader", "candidate": "candidate", "pre_candidate": "candidate"}
 PHRASES = {"leads": "leader", "paused": "paused", "crashed": "down", "down": "down"}
 """Phases in the states of explored components, which are described in words."""
 
@@ -80,23 +82,30 @@ class History:
 def read_history(path: str, violation: int | None = None, *, whole: bool = False) -> History:
     """Read a Run. Of a long one only the part around the line `violation` is kept, unless `whole`. Raises InvalidInput."""
     reader: RunReader[Event] = RunReader(path)
-    history = History(reader.header)
+    numbered = ((number, event) for line, block in reader.blocks() for number, event in enumerate(block, line) if event)
+    return _history(reader.header, numbered, violation, whole=whole)
+
+
+def read_facts(path: str, violation: int | None = None) -> History | None:
+    """Read a file of `raft-facts` like a Run. Return None if it has no facts. Raises InvalidInput."""
+    from kubeproof.conformance.systems.raft.facts.events import events_in
+
+    history = _history(Header(system=FACTS), events_in(path), violation, whole=False)
+    return history if history.events else None
+
+
+def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
+    history = History(header)
     events: deque[tuple[int, Event]] = deque()
     count = 0
-    for line, block in reader.blocks():
-        for number, event in enumerate(block, line):
-            if event is None:
-                continue
-            if len(events) == EVENTS_MAX and not whole:
-                if violation is None or number > violation + AFTER_VIOLATION:
-                    history.is_whole = False
-                    break
-                events.popleft()
-            events.append((number, event))
-            count += 1
-        else:
-            continue
-        break
+    for number, event in numbered:
+        if len(events) == EVENTS_MAX and not whole:
+            if violation is None or number > violation + AFTER_VIOLATION:
+                history.is_whole = False
+                break
+            events.popleft()
+        events.append((number, event))
+        count += 1
     history.first = count - len(events)
     history.lines, history.events = [number for number, _ in events], [event for _, event in events]
     history.arrows = [*_arrows(history)]
@@ -162,5 +171,5 @@ def _now(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]
 def _phases_of(state: Any) -> dict[str, str]:
     if isinstance(state, Mapping):
         kind = ROLES.get(str(state.get("role")))
-        return {kind: f"term {state.get('term')}"} if kind else {}
+        return {kind: f"term {state['term']}" if "term" in state else ""} if kind else {}
     return {PHRASES[phrase]: "" for phrase in str(state).split(", ") if phrase in PHRASES}

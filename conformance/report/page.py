@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from shlex import quote
@@ -13,9 +14,9 @@ from typing import Any, BinaryIO, NamedTuple, cast
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.report.hazards import hazards_of, summary_of
-from kubeproof.conformance.report.history import History, read_history
-from kubeproof.conformance.report.results import label_of, title_of
-from kubeproof.conformance.report.time_axis import time_axis_of
+from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
+from kubeproof.conformance.report.results import in_time_order, label_of, title_of
+from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
@@ -61,7 +62,7 @@ def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
     used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote, label_of)
-    functions = {each.__name__: each for each in used}
+    functions = {each.__name__: each for each in (*used, reachable, legend_of, in_time_order)}
     page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
     file.write(page.encode("utf-8", "replace"))
 
@@ -73,19 +74,25 @@ def _template() -> Any:
 
 
 def section(result: Result) -> Section:
-    """A result with its diagram, if there is a Run."""
+    """A result with its diagram, if there is a Run or one file of facts."""
     details = result.details
-    evidence = cast(Sequence[Mapping[str, object]], details.get("evidence") or ())
+    evidence = in_time_order(cast(Sequence[Mapping[str, object]], details.get("evidence") or ()), result)
     hidden = HIDDEN | (IN_MESSAGE if "reason" in details else set()) | (AS_USUAL if details.get("as_expected") else set())
     figures = {name: value for name, value in details.items() if name not in hidden and isinstance(value, int | float | str)}
     if incidents(result):  # they have their own evidence and pictures
         return Section(result, figures, (), "", "")
-    path = str(details.get("counterexample") or details.get("run") or (result.subject if details.get("format") == "run" else ""))
+    # Merged files have no common order of lines, and a pipe cannot be read again.
+    has_facts = details.get("format") == FACTS and result.subject != "-" and os.path.isfile(result.subject)
+    own = result.subject if has_facts or details.get("format") == "run" else ""
+    path = str(details.get("counterexample") or details.get("run") or own)
     line = cast(int | None, details.get("line"))
-    history = _read(path, line) if path else None
+    causes = [each.get("line") for each in evidence if each.get("file", result.subject) == path]
+    if has_facts and causes:
+        line = cast(int, causes[-1])
+    history = _read(path, line, has_facts=has_facts) if path else None
     if history and details.get("counterexample"):
         line = history.lines[-1]
-    data = "" if history is None else _as_json(data_of(history, line))
+    data = "" if history is None else _as_json(data_of(history, line, causes))
     return Section(result, figures, evidence, data, path)
 
 
@@ -100,15 +107,20 @@ def hazards(result: Result) -> list[tuple[Mapping[str, object], str]]:
     return [(each, _as_json(data_of(run, run.lines[-1])) if run and run.lines else "") for each, run in found]
 
 
-def _read(path: str, line: int | None) -> History | None:
+def reachable(results: Iterable[Result]) -> list[str]:
+    """Return the names of the hazards that any of the results has reached."""
+    return [*dict.fromkeys(hazard["id"] for result in results for hazard in hazards_of(result))]
+
+
+def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | None:
     try:
-        return read_history(path, line)
+        return read_facts(path, line) if has_facts else read_history(path, line)
     except InvalidInput:  # the result says what is wrong with the file
         return None
 
 
-def data_of(history: History, violation: int | None) -> Mapping[str, object]:
-    """The data of a diagram: the names of its fields are those that diagram.js reads."""
+def data_of(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
+    """The data of a diagram, with the names of fields that diagram.js reads. `causes` are the lines of the evidence."""
     actors = history.actors
     place = {actor: number for number, actor in enumerate(actors)}
     return {
@@ -116,6 +128,8 @@ def data_of(history: History, violation: int | None) -> Mapping[str, object]:
         "first": history.first,
         "ends": history.is_whole,
         "violation": history.lines.index(violation) if violation in history.lines else None,
+        "causes": [number for number, line in enumerate(history.lines) if line in causes],
+        "labelled": history.header.system == FACTS,
         "events": [
             {
                 "actor": place[event.actor],
@@ -140,7 +154,9 @@ def figure(value: object) -> str:
 
 
 def shown(result: Result) -> tuple[str, str]:
-    """A verdict in words, and the one that gives its colour: mutants have to be violated."""
+    """A verdict in words, and the one that gives its colour. Mutants have to be violated, and a hazard is a warning."""
+    if result.verdict is Verdict.HOLDS and hazards_of(result):
+        return "holds with hazards", "unknown"
     is_expected = result.kind == "mutant" and result.details.get("expected") == result.verdict.value
     return (f"{result.verdict.value} as expected", "holds") if is_expected else (result.verdict.value, result.verdict.value)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, cast
 
 import click
@@ -38,7 +38,7 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
     if result.property or result.message:
         lines.append("          " + ": ".join(printable(text) for text in (result.property, result.message) if text))
     lines += _rejected_by(result.details)
-    evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
+    evidence = in_time_order(cast(Sequence[Mapping[str, object]], result.details.get("evidence") or ()), result)
     at, event = result.details.get("line"), result.details.get("event")
     for item in evidence:
         if at is None or item["line"] != at or result.details.get("rules") == "raft":  # there each line has a sentence
@@ -51,7 +51,8 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
     for other in violations[1:] if all_violations else [each for each in first_of_each.values() if each != violations[0]][::-1]:
         lines.append(f"          {other['property']}: {printable(other['message'])}")
         lines += _rejected_by(other)
-        lines += [f"          {_place(item, result)}{printable(str(item['what']))}" for item in other["evidence"]]
+        evidence = in_time_order(other["evidence"], result)
+        lines += [f"          {_place(item, result)}{printable(str(item['what']))}" for item in evidence]
         lines += [f"          {other['advice']}"] if "advice" in other and f"          {other['advice']}" not in lines else []
     run = result.details.get("run")
     if command := result.details.get("replay") or (run and f"kubeproof replay {shlex.quote(str(run))}"):
@@ -62,6 +63,16 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
         lines.append(f"          skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
     return lines
+
+
+def in_time_order(evidence: Sequence[Mapping[str, object]], result: Result) -> Sequence[Mapping[str, object]]:
+    """Sort evidence if the incident has the times of all its lines. JSON starts with the line that completes the violation."""
+    lanes = cast(Mapping[str, Any], result.details.get("incident") or {}).get("lanes", ())
+    times = {(each["file"], each["line"]): each["begin"] for lane in lanes for each in lane["bands"] if each["kind"] == "leader"}
+    times |= {(each["file"], each["line"]): each["time"] for lane in lanes for each in lane["marks"]}
+    if all((each.get("file"), each.get("line")) in times for each in evidence):
+        return sorted(evidence, key=lambda each: times[each["file"], each["line"]])
+    return evidence
 
 
 def label_of(field: str) -> str:

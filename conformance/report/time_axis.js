@@ -60,7 +60,17 @@ for (const root of document.querySelectorAll(".time-axis")) {
         button.onclick = () => open(item);
       }
     }
+    fitLabels();
   }
+
+  // A band that is too narrow for its label says only "stale", or nothing. Its tooltip has all.
+  function fitLabels() {
+    const bands = [...chart.querySelectorAll(".band:not(.is-gap)")];
+    for (const band of bands) band.textContent = band.title;
+    for (const shorter of [(text) => (text.startsWith("stale ") ? "stale" : ""), () => ""])
+      for (const band of bands.filter((each) => each.scrollWidth > each.clientWidth)) band.textContent = shorter(band.title);
+  }
+  new ResizeObserver(fitLabels).observe(chart);
 
   const wrong = sentences.find((each) => each.kind === "wrong");
   wrong ? open(wrong) : draw();

@@ -19,6 +19,16 @@ LONGEST_TEXT = 4000
 VIOLATIONS = "violations"
 """The lane of the violations that are not about one component."""
 _RED = ("wrong", "unfenced")
+_LEGEND = {
+    ("bands", "leader"): "Orange bands are leaders.",
+    ("bands", "former"): "Violet bands are stale leaders: replaced without knowing it.",
+    ("bands", "gap"): "Red lines are times without a leader.",
+    ("marks", "wrong"): "Red marks are violations.",
+    ("marks", "leader"): "Blue marks are changes of the leader.",
+    ("marks", "fault"): "Squares are faults.",
+    ("marks", "hint"): "Yellow marks are hints at the cause.",
+    ("marks", "drawn"): "Grey marks are other events.",
+}
 _TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"stageTimestamp", b"t1", b"t", b"timestamp")]
 """The time of an audit event, of a client's request, of a watch event, and of an entry of Google. Exports escape the quotes."""
 
@@ -41,6 +51,13 @@ def time_axis_of(result: Result) -> Mapping[str, Any] | None:
         for item in (*lane["bands"], *lane["marks"]):
             wanted[item["file"]].add(item["line"])
     return {**incident, "texts": {path: _texts(path, lines) for path, lines in wanted.items()}} if wanted else None
+
+
+def legend_of(result: Result) -> str:
+    """Explain the kinds of bands and marks that the time axis has."""
+    lanes = _incident(result).get("lanes", ())
+    drawn = {(part, each["kind"]) for lane in lanes for part in ("bands", "marks") for each in lane[part]}
+    return " ".join(text for kind, text in _LEGEND.items() if kind in drawn)
 
 
 def _incident(result: Result) -> Mapping[str, Any]:

@@ -71,7 +71,8 @@ def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
     return _judge_facts([Recording(path, blocks)], limits, merges=False)
 
 
-def _is_of_facts(line: bytes) -> bool:
+def is_of_facts(line: bytes) -> bool:
+    """Return whether a line is a fact or the version line of `raft-facts`."""
     if b'"fact"' not in line and b'"raft-facts"' not in line:
         return False
     record = leading_object(line)[0] or {}
@@ -83,7 +84,7 @@ FORMATS = (
     Format("etcd-raft", _is_of_trace, _open_trace, '"tag":"trace" (a trace of etcd-io/raft)', merge=_merge_traces),
     Format(
         "raft-facts",
-        _is_of_facts,
+        is_of_facts,
         _open_facts,
         '"node" and "fact" (a fact of a Raft node)',
         merge=_judge_facts,

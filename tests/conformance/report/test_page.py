@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from io import BytesIO
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 playwright = pytest.importorskip("playwright.sync_api")
 ROOT = Path(__file__).parents[3]
+EXAMPLES = ROOT / "conformance/cli/examples"
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
 HOSTILE = "</script><script>window.hostile = 1</script><img src=x onerror='window.hostile = 1'>"
 SCHEMES = [("light", 1280), ("dark", 800), ("light", 380)]
@@ -208,7 +210,7 @@ def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str
     (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
     (logs / "b.log").write_text(line.format(30, "successfully acquired"))
     done = CliRunner().invoke(cli, ["report", str(logs), "--out", str(tmp_path / "page.html")])
-    assert "00:00:40 <b>a stops holding Lease kcm only 10.0 s after b has acquired it" in done.output
+    assert "00:00:40 <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
     page, errors = opened(browser, tmp_path / "page.html", scheme, width)
     leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
     assert leader / former == pytest.approx(3, rel=0.05)
@@ -218,3 +220,55 @@ def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str
     page.click("text=Zoom in")
     assert page.locator(".band.is-former").bounding_box()["width"] > former
     assert (errors, page.evaluate("window.hostile")) == ([], None)
+
+
+def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
+    run = recorded(tmp_path / "run", Event(action="step", actor="a", args={"sentence": "a is paused", "sends": []}))
+    reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
+    details = {"observable": [reached, {"id": "more_pods", "steps": None}]}
+    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
+    assert " ".join(page.inner_text("header p").split()) == "1 holds with hazards reachable: two_leaders"
+    assert page.locator("header .holds, h2 .holds").count() == 0
+    assert "sends" not in page.inner_text(".what")
+    page.click(".what summary")
+    assert "sends" in page.inner_text(".what")
+    assert errors == []
+
+
+@pytest.mark.parametrize("wrapped", [str, lambda line: json.dumps({"log": f"{line}\n", "stream": "stdout"})])
+def test_facts_have_a_diagram(browser: object, tmp_path: Path, wrapped: Callable[[str], str]) -> None:
+    lines = [*(EXAMPLES / "raft.log").read_text().splitlines(), '{"node":"1","fact":"commit"}']
+    (tmp_path / "log").write_text("".join(f"{wrapped(line)}\n" for line in lines[: None if wrapped is str else -1]))
+    result = check_file(str(tmp_path / "log"), None, Limits())
+    page, errors = opened(browser, write(tmp_path / "page.html", result))
+    counts = [page.locator(f".lanes {each}").count() for each in (".name", ".event", ".label", ".cause", ".wrong", ".leader")]
+    assert counts == [3, 10, 10, 1, 1, 1]
+    assert "node 2 restarts in term 1 without a vote, and its last log index is 1" in page.inner_text(".what")
+    page.click(".evidence button >> nth=0")
+    assert "line 6" in page.inner_text(".what")
+    assert errors == []
+
+
+def test_an_incident_reads_in_the_order_of_time(browser: object, tmp_path: Path) -> None:
+    CliRunner().invoke(cli, ["report", str(EXAMPLES / "failover"), "--out", str(tmp_path / "page.html")])
+    page, errors = opened(browser, tmp_path / "page.html")
+    evidence = [each.rpartition(": ")[2] for each in page.locator(".evidence li").all_inner_texts()]
+    assert evidence == ["kcm-1 is leader", "kcm-2 acquires the Lease", "kcm-1 steps down"]
+    assert page.locator(".band.is-former").last.inner_text() == "stale"
+    assert page.locator(".band:not(.is-gap)").evaluate_all("all => all.every((each) => each.scrollWidth <= each.clientWidth)")
+    page.click(".mark.is-hint >> nth=0")  # it has the time of another mark, which must not cover it
+    assert "sends a heartbeat late" in page.inner_text(".opened")
+    assert errors == []
+
+
+def test_the_legend_has_only_what_is_drawn(tmp_path: Path) -> None:
+    band = {"begin": 0, "end": 1, "kind": "leader", "what": "term 1", "file": "log", "line": 1}
+    incident = {"lanes": [{"name": "a", "bands": [band], "marks": []}], "sentences": []}
+    page = write(tmp_path / "page.html", Result("logs", "check", Verdict.HOLDS, details={"incident": incident})).read_text()
+    assert ">Orange bands are leaders. Each opens its line.<" in page
+
+
+def test_the_notes_of_an_operator_appear_once(tmp_path: Path) -> None:
+    details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks")}
+    result = Result("plan", "operator", Verdict.HOLDS, details={**details, "covered": "", "notes": ["a note"]})
+    assert write(tmp_path / "page.html", result).read_text().count("a note") == 1

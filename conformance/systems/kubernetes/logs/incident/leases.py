@@ -45,9 +45,9 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         label = f"Lease {lease}" + " (at most)" * (not belief.is_given_up and bool(ends))
         timeline.add(name, Band(first.time, end, "leader", label, (first.log.path, first.line)))
         if successor := late.get(belief):
-            timeline.add(name, Band(end, last.time, "former", f"believes to hold {lease}", (last.log.path, last.line)))
+            timeline.add(name, Band(end, last.time, "former", f"stale leader of Lease {lease}", (last.log.path, last.line)))
             after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
-            what = f"{name} stops holding Lease {lease} only {after}: it was paused or stalled"
+            what = f"{name} does not give up Lease {lease} until {after}: it was paused or stalled"
             timeline.add(name, mark_of(last, Weight.WRONG if last in wrong else Weight.LEADER, what))
         elif belief.is_given_up:
             how = "is shut down while it holds" if last.kind is Kind.STOPS else "fails to renew"

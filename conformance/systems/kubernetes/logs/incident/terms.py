@@ -115,10 +115,8 @@ def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after:
             timeline.add(name, mark_of(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
     elif next_ is not None and own is not None and own.time - next_.entry.time > LATE_S:
         late = f"{lasting(own.time - next_.entry.time)} after {cluster.name(next_.leader)} was elected"
-        timeline.add(
-            name, Band(end, own.time, "former", f"believes that it is leader in term {witness.term}", (own.log.path, own.line))
-        )
-        timeline.add(name, mark_of(own, Weight.LEADER, f"{name} steps down only {late}: it was paused or partitioned"))
+        timeline.add(name, Band(end, own.time, "former", f"stale leader of term {witness.term}", (own.log.path, own.line)))
+        timeline.add(name, mark_of(own, Weight.LEADER, f"{name} does not step down until {late}: it was paused or partitioned"))
     timeline.add(name, Band(begin, end, "leader", f"term {witness.term}", place))
     return cut_off
 

@@ -38,7 +38,7 @@ class Mark(NamedTuple):
 
 
 class Band(NamedTuple):
-    """A `kind` of period: "leader", "former" for one that believes to lead after its successor was elected, or "gap".
+    """A `kind` of period: "leader", "former" for a stale leader, whose successor was elected, or "gap".
 
     Its `end` is infinite if no log has one.
     """

@@ -192,7 +192,7 @@ def test_an_audit_log_tells_whether_both_have_written(tmp_path):
     assert result.verdict is Verdict.HOLDS
     assert {"election_safety", "one_active_leader", "cas_no_lost_update"} <= result.details["properties"].keys()
     assert any(
-        "a stops holding Lease kube-scheduler only 9.0 s" in each["what"] for each in result.details["incident"]["sentences"]
+        "a does not give up Lease kube-scheduler until 9.0 s" in each["what"] for each in result.details["incident"]["sentences"]
     )
 
 

@@ -1,0 +1,50 @@
+"""Facts as the events of a Run, for the diagram of a report."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import views
+from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.raft.facts import lines
+from kubeproof.conformance.systems.raft.facts.reader import FactReader
+from kubeproof.conformance.systems.raft.facts.sentences import fact_sentence
+from kubeproof.conformance.systems.raft.formats import is_of_facts
+
+
+def events_in(path: str) -> Iterator[tuple[int, Event]]:
+    """Yield each fact of a file with its line. They end at a damaged line, which may follow a violation."""
+    states: dict[str, dict[str, Any]] = {}
+    with suppress(InvalidInput, CannotBeJudged):
+        for line, fact in FactReader(path, _unwrapped(path), Limits()).facts:
+            node, sentence = str(fact.node), fact_sentence(fact, has_run=str(fact.node) in states)
+            state = states[node] = _after(states.get(node, {}), fact)
+            yield line, Event(action=str(fact.__struct_config__.tag), actor=node, state=state, args={"sentence": sentence})
+
+
+def _unwrapped(path: str) -> Iterator[bytes]:
+    """The first fact tells how a container runtime or a logger has wrapped all lines."""
+    texts = (view for block in read_blocks(path) for line in block.split(b"\n") for view in views(line))
+    unwrap = next((unwrap for text, unwrap in texts if is_of_facts(text)), None)
+    return unwrap(read_blocks(path)) if unwrap else iter(())
+
+
+def _after(state: dict[str, Any], fact: lines.Fact) -> dict[str, Any]:
+    """Return what a node has printed about its term, vote and role. A restart and a new term end its role."""
+    match fact:
+        case lines.Start():
+            return {"term": fact.term, "vote": fact.vote or "none"}
+        case lines.Term() | lines.Vote() | lines.Role():
+            if fact.term is not None and fact.term != state.get("term"):
+                state = {"term": fact.term, "vote": "none"}
+            if isinstance(fact, lines.Vote):
+                return state | {"vote": fact.vote or "none"}
+            if isinstance(fact, lines.Role):
+                return state | {"role": fact.role}
+    return state
