@@ -63,11 +63,11 @@ for (const root of document.querySelectorAll(".time-axis")) {
     fitLabels();
   }
 
-  // A band that is too narrow for its label says only "stale", or nothing. Its tooltip has all.
+  // A band that is too narrow for its label says only "stale" or "Lease", or nothing. Its tooltip has all.
   function fitLabels() {
     const bands = [...chart.querySelectorAll(".band:not(.is-gap)")];
     for (const band of bands) band.textContent = band.title;
-    for (const shorter of [(text) => (text.startsWith("stale ") ? "stale" : ""), () => ""])
+    for (const shorter of [(text) => /^(stale|Lease) /.exec(text)?.[1] ?? "", () => ""])
       for (const band of bands.filter((each) => each.scrollWidth > each.clientWidth)) band.textContent = shorter(band.title);
   }
   new ResizeObserver(fitLabels).observe(chart);

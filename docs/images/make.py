@@ -11,7 +11,7 @@ from playwright.sync_api import sync_playwright
 EXAMPLES = Path(__file__).parents[2] / "conformance/cli/examples"
 PICTURES = {
     "report.png": (["explore", "election-no-fencing", "--report"], ".run"),
-    "incident.png": (["report", str(EXAMPLES / "failover"), "--out"], ".time-axis"),
+    "incident.png": (["report", "examples/failover", "--out"], ".time-axis"),
 }
 """For each file, the command that writes a page, and the element of that page."""
 
@@ -22,7 +22,7 @@ def main() -> None:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
         page = browser.new_page(viewport={"width": 900, "height": 700}, device_scale_factor=2)
         for name, (command, element) in PICTURES.items():
-            subprocess.run([sys.executable, "-m", "kubeproof", *command, page_file], check=False)
+            subprocess.run([sys.executable, "-m", "kubeproof", *command, page_file], cwd=EXAMPLES.parent, check=False)
             page.goto(page_file.as_uri())
             page.locator(element).screenshot(path=Path(__file__).with_name(name))
         browser.close()
