@@ -99,7 +99,14 @@ def situations(before: Running, cause: Cause, after: Running) -> set[object]:
     else:
         kind = "read"
     config = before.config
-    flags = config.is_joint, len(config.voters.incoming), raft.is_learner, bool(raft.vote), bool(raft.lead), after.role
+    flags: tuple[object, ...] = (
+        config.is_joint,
+        len(config.voters.incoming),
+        raft.is_learner,
+        bool(raft.vote),
+        bool(raft.lead),
+        after.role,
+    )
     flags += bool(raft.lead_transferee), bool(raft.log.unstable.snapshot), bool(before.writes), bool(before.applies)
     orders = [max(-2, min(2, one - other)) for numbers in (indexes, terms) for one, other in combinations(numbers, 2)]
     by_term = [(order, terms[-1] < terms[1]) for order in orders[: len(indexes) * 4]]

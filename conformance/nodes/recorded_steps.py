@@ -52,6 +52,7 @@ class Step(Struct, omit_defaults=True):
         if isinstance(cause, system.Message) and isinstance(cause.body, Message):
             return cls(message=Raw(encoded(cause.body).encode()), digest=digest(outcome))
         event = event_of(cause)
+        assert event.argument is None or isinstance(event.argument, int | str)
         return cls(event.name, event.argument, digest=digest(outcome))
 
 
