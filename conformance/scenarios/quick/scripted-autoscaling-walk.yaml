@@ -3,4 +3,4 @@ system: scripted
 options: {script: autoscaling-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 261}
+  - {size: {}, states: 326}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: obstructed-rollout}
 expected: holds
 distinct:
-  - {size: {}, states: 71}
+  - {size: {}, states: 97}

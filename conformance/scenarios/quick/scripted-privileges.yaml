@@ -3,4 +3,4 @@ system: scripted
 options: {script: privileges}
 expected: holds
 distinct:
-  - {size: {}, states: 11}
+  - {size: {}, states: 19}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: probes}
 expected: holds
 distinct:
-  - {size: {}, states: 80}
+  - {size: {}, states: 90}

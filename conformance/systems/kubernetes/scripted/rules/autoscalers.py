@@ -39,14 +39,22 @@ def _usage(value: Object, metric: str) -> Fraction | None:
     return amount(terms[metric]) if metric in terms else None
 
 
-def _share(pod: Object, metric: str, target: Object, *, is_down: bool) -> Fraction:
+def _request(pod: Object, metric: str, container: str | None) -> Fraction:
+    """Return the request of a container. Without one, that of the pod as a whole, or else the sum of its containers."""
+    parts = [part for part in pod["spec"]["containers"] if container in (None, part["name"])]
+    if container is None and at(pod, "spec", "resources", "requests", metric):
+        parts = [pod["spec"]]
+    return Fraction(sum(amount(at(part, "resources", "requests", metric)) for part in parts))
+
+
+def _share(pod: Object, metric: str, source: Object, *, is_down: bool) -> Fraction:
     """Return the replicas that the usage of a pod needs. That of a pod which is starting does not count."""
-    usage = _usage(pod, metric)
+    usage, target = _usage(pod, metric), source["target"]
     if pod["status"]["phase"] == "Pending" or (metric == "cpu" and usage is not None and not has(pod, "Ready")):
         return Fraction(0)
     if "averageValue" in target:
         return Fraction(is_down) if usage is None else usage / amount(target["averageValue"])
-    request = sum(amount(at(container, "resources", "requests", metric)) for container in pod["spec"]["containers"])
+    request = _request(pod, metric, source.get("container"))
     return (request * is_down if usage is None else usage) / (request * Fraction(target["averageUtilization"], 100))
 
 
@@ -55,14 +63,14 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
     needs: list[Fraction | float] = []
     for autoscaler in objects.all(AUTOSCALERS):
         for metric in autoscaler["spec"]["metrics"]:
-            source = metric[metric["type"].lower()]
+            source = metric[metric["type"][0].lower() + metric["type"][1:]]
             name, target = source.get("name") or source["metric"]["name"], source["target"]
             if metric["type"] == "External":
                 usage = _usage(autoscaler, name)
                 needs.append((inf if is_down else 0) if usage is None else usage / amount(target["averageValue"]))
             else:
                 pods = [pod for pod in objects.all("pods") if is_active(pod) and labels(pod) == WEB]
-                needs.append(sum(_share(pod, name, target, is_down=is_down) for pod in pods))
+                needs.append(sum(_share(pod, name, source, is_down=is_down) for pod in pods))
     return max(needs, default=0)
 
 

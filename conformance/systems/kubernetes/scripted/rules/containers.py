@@ -125,7 +125,10 @@ def pods_end_for_a_reason(write: Write, history: History) -> bool | None:
         return all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod))
     has_failure = any(map(_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
     is_killed = any(status["image"] == "app" and _exit_code(status) for status in pod["status"]["containerStatuses"])
-    return is_deleted(pod) or is_overdue(pod, history.now) or (policy == "Never" and has_failure and not is_killed)
+    ends = [at(status, "state", "terminated", "finishedAt") for status in pod["status"]["containerStatuses"]]
+    was_punctual = policy != "Always" and not has_failure and all(end and not is_overdue(pod, seconds(end)) for end in ends)
+    is_late = is_overdue(pod, history.now) and not was_punctual
+    return is_deleted(pod) or is_late or (policy == "Never" and has_failure and not is_killed)
 
 
 def is_overdue(pod: Object, now: float) -> bool:

@@ -123,8 +123,16 @@ def autoscaling_by_pods() -> Script:
 
 
 def autoscaling_walk() -> Script:
-    """Six pods use more or less than they should. Some report nothing, are not ready, are pending, have failed or terminate."""
-    names, containers = "abcdef", [container(cpu="60m"), container(name="helper", cpu="40m")]
+    """Six pods use more or less than they should. Some report nothing, are not ready, are pending, have failed or terminate.
+
+    Some request CPUs for the pod as a whole. In the end, the metric is that of one container.
+    """
+    names = "abcdef"
+    by_containers: Object = {"containers": [container(cpu="50m"), container(name="helper", cpu="50m")]}
+    as_a_whole: Object = {
+        "containers": [container(cpu="50m"), container(name="helper")],
+        "resources": {"requests": {"cpu": "100m"}},
+    }
 
     def loads(seed: int, _history: History) -> Send:
         random = Random(seed)
@@ -137,14 +145,20 @@ def autoscaling_walk() -> Script:
     setup = [ACCOUNT, workload(REPLICA_SETS, replicas=len(names))]
     for name in (*names, "failed", "leaving", "other"):
         setup += [
-            pod(name, {} if name == "other" else WEB, containers=containers, nodeName="a"),
+            pod(name, {} if name == "other" else WEB, nodeName="a", **(as_a_whole if name in ("d", "e", "f") else by_containers)),
             report(name),
             _load("cpu=50m" if name in names else "cpu=900m", PODS, name),
         ]
-    metric = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}}
-    setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _autoscaler(maxReplicas=20, metrics=[metric])]
+    source = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}
+    metric = {"type": "Resource", "resource": source}
+    of_container = {"type": "ContainerResource", "containerResource": source | {"container": "app"}}
+    setup += [report("failed", "True", "Failed"), delete(PODS, "leaving"), _autoscaler(maxReplicas=24, metrics=[metric])]
     setup += [_behavior(direction, 0, "Max", ("Pods", 20, 1)) for direction in ("scaleUp", "scaleDown")]
-    actions = [action for seed in range(24) for action in (Decide(partial(loads, seed)), Converge(autoscalers.PERIOD_S))]
+
+    def walk(seeds: range) -> list[Action]:
+        return [action for seed in seeds for action in (Decide(partial(loads, seed)), Converge(autoscalers.PERIOD_S))]
+
+    actions = [*walk(range(24)), patch(AUTOSCALERS, "web", spec={"metrics": [of_container]}), *walk(range(6))]
     return Script([*RULES[:2], autoscalers.autoscalers_respond], setup, actions, [autoscaler(OPTIONS)])
 
 

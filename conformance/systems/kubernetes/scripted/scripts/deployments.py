@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import name
+from kubeproof.conformance.systems.kubernetes.scripted.fields import controller, name
 from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
 from kubeproof.conformance.systems.kubernetes.scripted.rules import replicas
@@ -14,10 +14,12 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
     Converge,
     Decide,
+    Delay,
     Fail,
     Script,
     Send,
     Wait,
+    create,
     delete,
     patch,
     together,
@@ -96,7 +98,10 @@ def _end_containers(history: History) -> None:
 
 
 def obstructed_rollout() -> Script:
-    """The name of a Deployment's ReplicaSet is taken. Later it is paused while the pods of an old one cannot be deleted."""
+    """The name of a Deployment's ReplicaSet is taken. Later it is paused while the pods of an old one cannot be deleted.
+
+    At last it is rolled back, and finds the name taken by a restored ReplicaSet of its own that its informer has not observed.
+    """
 
     def taken(history: History) -> Send:
         its_name, labels = name(history.objects.all("replicasets")[0]), {"app": "other"}
@@ -109,6 +114,13 @@ def obstructed_rollout() -> Script:
         )
         return together(delete(REPLICA_SETS, its_name), other)
 
+    def restored(history: History) -> Send:
+        gone = [write.value for write, _ in history.writes if write.kind == "replicasets" and write.deletes]
+        old = [*filter(controller, gone)][-1]
+        metadata = {field: old["metadata"][field] for field in ("labels", "annotations", "ownerReferences")}
+        again = create(REPLICA_SETS, name(old), metadata=metadata, spec=old["spec"] | {"replicas": 1})
+        return together(again, new_image(DEPLOYMENTS, "app"))
+
     pause, resume = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
     actions = (
         Decide(taken),
@@ -120,6 +132,9 @@ def obstructed_rollout() -> Script:
         Wait(1),
         resume,
         Converge(60),
+        Delay(["replicasets"]),
+        Decide(restored),
+        Wait(1),
     )
     rules = *ROLLING, replicas.history_is_cleaned_up_safely
     return _script(rules, *actions, replicas=0, revisionHistoryLimit=0)

@@ -57,6 +57,11 @@ def _machine(sentence: str, **attributes: Any) -> Change:
     return Change(f"the machine {sentence}", apply)
 
 
+def _pause(history: History) -> None:
+    """Let time pass in which containers run, but no process works."""
+    history.now += 4
+
+
 def kubelet() -> Script:
     """A kubelet gets more pods than its node has capacity for, and ends pods that are slow to stop or are replaced."""
 
@@ -161,7 +166,11 @@ def probes() -> Script:
     ]
     changes = lasting("longer", 8), new_image("updated", "unready"), new_image("repaired", "app")
     endings = delete(PODS, "held"), remove("forced"), report("failed", "False", "Failed"), lasting("longer", inf)
-    actions = together(*pods), Converge(3), together(*changes), Converge(7), together(*endings), Converge(4)
+    actions = [
+        *(together(*pods), Converge(3), together(*changes), Converge(7), together(*endings), Converge(4)),
+        _running("unobserved", "done", activeDeadlineSeconds=3, restartPolicy="Never"),
+        *(Change("the kubelet is paused for 4 s", _pause), Converge(1)),
+    ]
     setup = ACCOUNT, node("a"), _machine("reads the work of containers from annotations", behaviours=annotated)
     return Script([*OF_CONTAINERS, rules.pod_addresses_are_unique], setup, actions, kubelets="a")
 

@@ -189,7 +189,10 @@ def full_quotas() -> Script:
 
 
 def privileges() -> Script:
-    """A user tries to get more permissions by roles, bindings and aggregation. Tokens are requested for the wrong account."""
+    """A user tries to get more permissions by roles, bindings and aggregation. Tokens are requested for the wrong account.
+
+    Users whose names resemble those of the subjects of a binding try to use its role.
+    """
 
     def role(name: str, *verbs: str, **fields: Any) -> Send:
         return create(CLUSTER_ROLES, name, rules=[{"apiGroups": [RBAC], "resources": ["*"], "verbs": verbs}], **fields)
@@ -201,6 +204,8 @@ def privileges() -> Script:
     def token(account: str, **fields: Any) -> Send:
         return send("POST", SERVICE_ACCOUNTS, account, fields, "/token")
 
+    account = "system:serviceaccount:default:bot"
+    subjects = [{"kind": "ServiceAccount", "namespace": "default", "name": "bot"}, {"kind": "Group", "name": "team"}]
     everything = {"clusterRoleSelectors": [{"matchLabels": WEB}]}
     of_pod = {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "web"}}
     setup = [
@@ -208,6 +213,8 @@ def privileges() -> Script:
         *(
             as_user("dev", role("own", "create"), binding("own", "own")),
             create(SERVICE_ACCOUNTS, "bot"),
+            create(BINDINGS, "others", roleRef={"kind": "ClusterRole", "name": "own"}, subjects=subjects),
+            as_user(account, role("of-bot", "create")),
             pod("web"),
             token("default", spec=of_pod),
         ),
@@ -218,7 +225,9 @@ def privileges() -> Script:
         *(patch(CLUSTER_ROLES, "cluster-admin", metadata={"labels": WEB}), delete(CLUSTER_ROLES, "own"), token("bot")),
     ]
     foreign = token("bot", spec=of_pod), token("bot", metadata={"uid": "other"})
-    return _script(setup, forbidden(as_user("dev", *escalations), *foreign))._replace(access=Access("RBAC"))
+    similar = f"{account}-2", account[:-1], account.replace("default", "other"), "bot", "team", "dev-2", "de", "Dev"
+    unbound = [as_user(user, role("unbound", "create")) for user in similar]
+    return _script(setup, forbidden(as_user("dev", *escalations), *foreign, *unbound))._replace(access=Access("RBAC"))
 
 
 def policies() -> Script:
