@@ -160,9 +160,9 @@ def main() -> None:
             paths.append(Path(folder) / f"{length}-events.log")
             with paths[-1].open("wb") as file:
                 file.writelines(Log().lines(length))
-        for path in paths:
-            size = path.stat().st_size / 1e6
-            speed, memory = events_a_second(path), peak_memory_mb(path)
+        # A child inherits the peak of its parent (getrusage(2)), so memory is measured before this process checks a log.
+        for path, memory in [(path, peak_memory_mb(path)) for path in paths]:
+            size, speed = path.stat().st_size / 1e6, events_a_second(path)
             print(f"{path.name}: {size:,.0f} MB, {speed:,.0f} events a second, {memory:.0f} MB of memory")
 
 
