@@ -58,7 +58,7 @@ def test_another_count_than_the_pinned_one_is_reported(tmp_path: Path) -> None:
     result = explore(write(tmp_path, own), (), Limits())
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "pinned_count")
     assert "expected 67" in result.message
-    assert "found 68" in result.message
+    assert "got 68" in result.message
 
 
 def test_a_limit_is_unknown() -> None:
