@@ -57,7 +57,7 @@ class Step(Struct, omit_defaults=True):
 
 
 def digest(outcome: Outcome) -> int:
-    """Return 16 bits of a member's whole state and its messages. A difference that they miss is found in the next step."""
+    """Return 16 bits of a member's whole state and its messages. They miss one in 65,536 differences."""
     if not isinstance(outcome, Reached):
         return 0
     return crc32(KNOWN_DIFFERENCE.sub(b"", outcome.told) + json.encode(outcome.sends)) & 0xFFFF
@@ -68,6 +68,8 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     started = time.perf_counter()
     first, *lines = gzip.decompress(path.read_bytes()).splitlines()
     header = json.decode(first, type=Header)
+    if not lines:
+        return Result(str(path), "check", Verdict.INVALID, message="expected at least one step, got only the header")
     verdict, message = Verdict.HOLDS, f"the reference takes {len(lines):,} steps as {header.library} does"
     try:
         if difference := _first_difference(Members(Setup(**header.setup)), lines, limits):

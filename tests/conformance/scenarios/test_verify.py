@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import shutil
 from pathlib import Path
 
@@ -37,6 +38,12 @@ def test_a_raft_that_votes_for_a_shorter_log_differs_from_the_library(tmp_path: 
     [result] = real_recordings(tmp_path, Limits, processes(1))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "same_steps")
     assert "MsgVote has another effect on member" in result.message
+
+
+def test_a_recording_of_raft_without_steps_is_no_pass(tmp_path: Path) -> None:
+    (tmp_path / "raft").mkdir()
+    (tmp_path / "raft/empty.ndjson.gz").write_bytes(gzip.compress(b'{"library":"go.etcd.io/raft","setup":{}}\n'))
+    assert verdicts(tmp_path) == [("empty.ndjson.gz", Verdict.INVALID)]
 
 
 def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
