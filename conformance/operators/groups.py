@@ -9,7 +9,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.harness.inputs import OperatorTest
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, Write
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
@@ -46,14 +46,21 @@ def by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
 
 
 def _are_related(one: Entry, other: Entry) -> bool:
-    """Whether one effect is a part of the other, or both follow the same kind of fault at the same sort of write."""
+    """Whether one effect is a part of the other, or both follow the same kind of fault at the same sort of write or watch."""
     if not (one.failure and other.failure and one.status is other.status is Status.CONFIRMED):
         return False
     first, second = one.failure.findings[0], other.failure.findings[0]
     if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
         return True
-    sorts = [[each.point and (each.kind, each.point.verb, each.point.resource) for each in it.case.faults] for it in (one, other)]
+    sorts = [[*map(_sort_of, each.case.faults)] for each in (one, other)]
     return bool(sorts[0]) and all(sorts[0]) and sorts[0] == sorts[1]
+
+
+def _sort_of(fault: Fault) -> tuple[str, ...]:
+    """The kind of a fault and what it hits; nothing if it hits the whole operator."""
+    if fault.point:
+        return fault.kind, fault.point.verb, fault.point.resource
+    return (fault.kind, fault.resource) if fault.resource else ()
 
 
 def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:

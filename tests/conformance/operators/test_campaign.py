@@ -16,10 +16,11 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.operators import campaign, groups
-from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
+from kubeproof.conformance.operators import campaign, groups, ledger
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, Write
 from kubeproof.conformance.operators.ledger import Case
+from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
@@ -140,6 +141,18 @@ def test_effects_of_one_cause_are_one_group_and_are_accepted_one_by_one(scripted
     assert f"related:  {related.id}: after step 1" in command("operator", "plan.yaml", "--", "manager")[1]
     command("operator", "plan.yaml", "--accept", first.id)
     assert [each.id for each in result().groups] == [related.id, second.id]
+
+
+@pytest.mark.parametrize(
+    ("other", "count"),
+    [(Fault("hold", 1, resource="shops", span=2), 1), (Fault("hold", 1, resource="pods"), 2), (Fault("down", 1), 2)],
+)
+def test_faults_of_one_kind_at_one_watch_are_one_group(other: Fault, count: int) -> None:
+    def failed(fault: Fault, property_: str) -> list[ledger.Entry]:
+        failure = ledger.Failure(None, {}, [Finding.of(property_, ["a"], "")])
+        return [ledger.Entry(Case((fault,), "forward"), 0, ledger.Status.CONFIRMED, failure=failure)]
+
+    assert len(groups.by_cause([failed(Fault("hold", 1, resource="shops"), "same_state"), failed(other, "no_exit")])) == count
 
 
 def test_a_finalizer_is_what_an_update_removes() -> None:
