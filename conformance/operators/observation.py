@@ -14,6 +14,8 @@ from kubeproof.impl.apiserver.strategy import Object
 
 CREATED, DELETED = "created", "deleted"
 AUTHORS = OPERATOR, USER
+PLACED = frozenset({"VolumeAttachment"})
+"""How many objects of these kinds the built-in controllers create depends on the nodes to which pods are bound."""
 
 
 class Rewrite(NamedTuple):
@@ -84,7 +86,10 @@ class Observation(NamedTuple):
         """
         by_name, found = authored | (self.authored - self.by_components), Counter[tuple[str, str]]()
         for (what, name), count in self.counts.items():
-            found[what, name if name in by_name else f"{name.partition(' ')[0]} *"] += count
+            if name in by_name:
+                found[what, name] += count
+            elif (kind := name.partition(" ")[0]) not in PLACED:
+                found[what, f"{kind} *"] += count
         return found
 
 

@@ -299,7 +299,15 @@ def rotated_anyway(it: History, is_test: bool) -> None:
         it.secret("a", password=it.word())
 
 
-@pytest.mark.parametrize("story", [created_for_a_deleted_owner, created_by_a_former_leader, rotated_anyway])
+def attached_to_another_node(it: History, is_test: bool) -> None:
+    if is_test:
+        it.delete(it.put("VolumeAttachment", "a", actor="attachdetach-controller"))
+    it.put("VolumeAttachment", "b", actor="attachdetach-controller")
+
+
+@pytest.mark.parametrize(
+    "story", [created_for_a_deleted_owner, created_by_a_former_leader, rotated_anyway, attached_to_another_node]
+)
 def test_what_no_operator_can_avoid_or_it_always_does(story: Story) -> None:
     assert findings(story) == []
 
