@@ -82,7 +82,7 @@ class Campaign:
         self._limits = limits
         self._has_pairs = options.faults > 1 or " + " in (options.replay or "")
         self._tester = Tester(self.operator, plan.invariants, plan.accepted, has_pairs=self._has_pairs)
-        self._controlled: set[int | None] = set()
+        self._controlled: set[tuple[int | None, bool]] = set()
         self._seeds = count(1)
         self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
         if not options.resume:
@@ -168,7 +168,8 @@ class Campaign:
                 self.ledger.passed(entry, passed)
             else:
                 self.ledger.undecided(entry)
-        self._controlled &= {finding.step for finding, _ in self._wrong_states()}
+        steps = {finding.step for finding, _ in self._wrong_states()}
+        self._controlled = {(step, is_patient) for step, is_patient in self._controlled if step in steps}
 
     # ---- with faults
 
@@ -211,7 +212,9 @@ class Campaign:
                 task = self._control()
                 entry = None if task else self.ledger.take()
                 if entry:
-                    task = self._task(entry.case, is_replay=entry.status is Status.FAILED, is_retry=entry.tries > 0)
+                    # The last try is patient, since the write at the point may follow a slow timer of an earlier step.
+                    is_patient = entry.status is Status.FAILED or entry.tries >= TRIES - 1
+                    task = self._task(entry.case, is_patient=is_patient, is_retry=entry.tries > 0)
                 if task is None:
                     return
                 running[task.test.seed] = entry, bool(entry and entry.status is Status.FAILED)
@@ -231,11 +234,16 @@ class Campaign:
                 self._show(self._progress())
 
     def _control(self) -> Task | None:
-        """A run without a fault that waits as long as a replay, at a step after which a test has had a wrong state."""
+        """A run without a fault, at the pace of a test, up to a step after which a test has had a wrong state.
+
+        It waits there as long as a replay. If a timer fires meanwhile, a second run shows the state before that timer: the runs
+        from which the reference is learnt wait in every step, so the timer of an earlier step may have fired in all of them.
+        """
         for finding, order in self._wrong_states():
-            if finding.step not in self._controlled:
-                self._controlled.add(finding.step)
-                return self._task(Case((), order), is_replay=True)._replace(last=finding.step)
+            is_patient = finding.step not in self.reference.timed
+            if (finding.step, is_patient) not in self._controlled:
+                self._controlled.add((finding.step, is_patient))
+                return self._task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
         return None
 
     def _wrong_states(self) -> list[tuple[Finding, Order]]:
@@ -243,14 +251,20 @@ class Campaign:
         return [(finding, order) for finding, order in firsts if finding.differences]
 
     def _controlled_by(self, outcome: Outcome) -> None:
-        if outcome.record.ending.reason == "unexpected-state":
-            self.samples.append(outcome.record)
+        record = outcome.record
+        is_timed = record.longest_silence_s > self.patience_s or record.ending.step in self.reference.timed
+        if record.ending.reason == "unexpected-state" and (is_timed or not self._misses_step(self._checked(outcome)[0])):
+            self.samples.append(record)
             self._relearn()
         self._without_fault(outcome)
 
-    def _task(self, case: Case, *, is_replay: bool = False, is_retry: bool = False) -> Task:
+    def _misses_step(self, findings: Sequence[Finding]) -> bool:
+        """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
+        return any(self.reference.is_outdated(it.step or 0, each) for it in findings for each in it.differences)
+
+    def _task(self, case: Case, *, is_patient: bool = False, is_retry: bool = False) -> Task:
         assert self.probe
-        patience_s = self.patience_s * (REPLAY_PATIENCE if is_replay else 1)
+        patience_s = self.patience_s * (REPLAY_PATIENCE if is_patient else 1)
         # After a lost response the state is the expected one although the retry, which may do harm, is still to come.
         waits = frozenset(fault.step for fault in case.faults if is_retry or fault.kind == "lose-response")
         seed = crc32(str(case).encode()) << 32 | next(self._seeds)
@@ -294,7 +308,8 @@ class Campaign:
         findings, _ = self._checked(outcome)
         differences = [each for finding in findings for each in finding.differences]
         texts = [value for each in differences for value in (each.expected, each.got)]
-        if texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts) and len(self.samples) < SAMPLES_MAX:
+        has_digits = texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts)
+        if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
             self.samples.append(outcome.record)
             self._relearn()
             findings, _ = self._checked(outcome)

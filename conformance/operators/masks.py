@@ -94,14 +94,14 @@ class Shape(NamedTuple):
     fixed_keys: Mapping[Path, frozenset[str]]
 
     @classmethod
-    def learnt(cls, samples: Sequence[Sequence[Fields]], late: Sequence[Sequence[Fields]]) -> Shape:
+    def learnt(cls, samples: Sequence[Sequence[Fields]], timed: Sequence[Sequence[Fields]]) -> Shape:
         """Learn from the objects of this name in each fault-free run.
 
         Their number is never masked: if an object could be missing without a fault, its loss by a fault would pass. It is that
-        of most of the first runs, or that of a `late` one, in which a slow timer has fired.
+        of most of the first runs, or that of a `timed` one, which has ended before or after a slow timer.
         """
-        counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, late)})
-        present = [each for each in (*samples, *late) if each and len(each) in counts]
+        counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, timed)})
+        present = [each for each in (*samples, *timed) if each and len(each) in counts]
         shape = cls(counts, max(present, key=len, default=()), {}, _fixed_keys(present))
         masks, is_even = {}, len(counts - {0}) == 1
         for path in {path for sample in present for fields in sample for path in fields if not shape._has_random_key(path)}:
@@ -152,10 +152,10 @@ class Expected(NamedTuple):
     copies: Sequence[Copy] = ()
 
     @classmethod
-    def learnt(cls, samples: Sequence[State], late: Sequence[State] = ()) -> Expected:
+    def learnt(cls, samples: Sequence[State], timed: Sequence[State] = ()) -> Expected:
         """Learn from the states of fault-free runs after the same step."""
-        names = sorted({name for sample in (*samples, *late) for name in sample})
-        found = cls({name: Shape.learnt(*([_named(each, name) for each in runs] for runs in (samples, late))) for name in names})
+        names = sorted({name for sample in (*samples, *timed) for name in sample})
+        found = cls({name: Shape.learnt(*([_named(each, name) for each in runs] for runs in (samples, timed))) for name in names})
         # Of two fields that agree, the one with less text around the value is taken for the original.
         patterns = sorted(
             (len(mask.pattern.pattern), place, mask.pattern.groups) for place, mask in found.masks() if mask.pattern
@@ -167,7 +167,7 @@ class Expected(NamedTuple):
             for part in range(gaps[source])
             for digest in DIGESTS
         )
-        return found._replace(copies=[each for each in candidates if all(found._agrees(each, run) for run in (*samples, *late))])
+        return found._replace(copies=[each for each in candidates if all(found._agrees(each, run) for run in (*samples, *timed))])
 
     def masks(self) -> Iterator[tuple[Place, Mask]]:
         """All masks of fields."""

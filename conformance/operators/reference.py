@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Denied, Record
-from kubeproof.conformance.operators.masks import RANDOM_MIN, Expected, Place
+from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place
 from kubeproof.conformance.operators.observation import Observation, Observer, subject_of
 from kubeproof.conformance.operators.states import RandomNames, State
 
@@ -16,6 +16,7 @@ class Reference(NamedTuple):
     """The expected state before the first step and after each, and the most that any fault-free run has done.
 
     `literal` is the text of the plan's steps. `regenerated` has the random values that change without a fault, too.
+    `timed` has the steps in which a timer has fired that is slower than the patience of a test.
     """
 
     literal: str
@@ -26,6 +27,7 @@ class Reference(NamedTuple):
     newer: frozenset[str] = frozenset()
     regenerated: frozenset[Place] = frozenset()
     denied: frozenset[Denied] = frozenset()
+    timed: frozenset[int] = frozenset()
 
     @classmethod
     def learnt(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:
@@ -35,12 +37,14 @@ class Reference(NamedTuple):
         states: list[tuple[list[State], list[State]]] = [([], []) for _ in records[0].states]
         authored = frozenset(name for run in runs for name in run.authored)
         counts: Counter[tuple[str, str]] = Counter()
+        cut_short = [each for each in records if each.ending.reason != "completed"]
+        timed = frozenset(each.ending.step for each in cut_short if each.longest_silence_s > patience_s)
         for record, run in zip(records, runs, strict=True):
             counts |= run.counted(authored)
-            is_late = record is not records[0] and record.longest_silence_s > patience_s
+            is_timed = record.ending.reason != "completed" and record.ending.step in timed
             for step, state in enumerate(run.states):
                 if state is not None:
-                    states[step][is_late].append(state)
+                    states[step][is_timed].append(state)
         found = cls(
             literal,
             names,
@@ -49,8 +53,14 @@ class Reference(NamedTuple):
             counts,
             frozenset(name for run in runs for name in run.newer),
             denied=frozenset(each for record in records for each in record.denied),
+            timed=timed,
         )
         return found._replace(regenerated=frozenset(place for run in runs for place in found.regenerated_in(run)))
+
+    def is_outdated(self, step: int, difference: Difference) -> bool:
+        """Whether a field still has the value that is expected before the step."""
+        before = self.expected[step - 1].shapes.get(difference.object) if step and difference.path else None
+        return before is not None and any(each.get(difference.path) == difference.got for each in before.objects)
 
     def regenerated_in(self, run: Observation) -> Iterator[Place]:
         """The fields in which the operator has replaced a random value, such as a password, by another. Masks hide that."""

@@ -43,6 +43,8 @@ class Run(NamedTuple):
     exits: bool = False
     denied: tuple[Denied, ...] = ()
     log: str = "ready"
+    initial: str = ""
+    """The value of a ConfigMap `a` that exists before the step."""
 
 
 Script = Callable[[str, int, OperatorTest], Run | None]
@@ -54,10 +56,12 @@ class Scripted:
         self.script, self.objects, self.runs = script, dict[Key, Any](), Counter[str]()
 
     def run(self, test: OperatorTest, judge: Judge) -> Record:
-        if judge.expects(0, {}) is False:
-            return Record(test, Ending("unexpected-state", 0), ({},))
         name = str(Case(test.faults, test.order))
         run = self.script(name, self.runs[name], test) or Run()
+        initial = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": run.initial}}
+        before = {Key("configmaps", "default", "a"): initial} if run.initial else {}
+        if judge.expects(0, before) is False:
+            return Record(test, Ending("unexpected-state", 0), (before,))
         self.runs[name] += 1
         state, writes, ending = {}, [], Ending("completed", 1)
         for each in run.names:
@@ -74,7 +78,7 @@ class Scripted:
                 ending = Ending("exit", 1, f"the operator exits with 2: {run.log}")
             elif judge.expects(1, state) is False:
                 ending = Ending("unexpected-state", 1)
-        states = ({}, state) if ending.reason in ("completed", "unexpected-state") else ({},)
+        states = (before, state) if ending.reason in ("completed", "unexpected-state") else (before,)
         timeline = (Entry(1, 0, "step", "create"), *[Entry(1, 1, "fault", name)][: len(test.faults)], Entry(1, 1, "log", run.log))
         reached = (1 if run.is_reached else None,) * len(test.faults)
         return Record(test, ending, states, (*writes,), timeline, reached, run.denied, longest_silence_s=run.silence_s)
@@ -235,6 +239,28 @@ def test_a_state_that_depends_on_the_order_of_controllers(scripted: Any) -> None
 def test_a_value_that_changes_with_the_hour_is_learnt_later(scripted: Any) -> None:
     runs = scripted(lambda *_: Run(value=f"at {7 + (runs.total() > 10)} o'clock"))
     assert result().require().masks == ["ConfigMap a: data.k", "ConfigMap b: data.k"]
+
+
+@pytest.mark.parametrize(("fires", "verdict"), [(True, "holds"), (False, "violated")])
+def test_a_timer_that_fires_only_in_the_longer_runs_without_a_fault(scripted: Any, fires: bool, verdict: str) -> None:
+    def script(name: str, count: int, test: OperatorTest) -> Run:
+        if name.startswith("no fault") and count < 3:
+            return Run("abc")
+        return Run("abc", silence_s=12) if fires and test.patience_s > 12 else Run("ab", is_reached="default/c" not in name)
+
+    runs = scripted(script)
+    found = result()
+    assert found.verdict == verdict
+    if fires:
+        assert (found.not_reached, found.masks) == ([], ["ConfigMap c: there are 0 or 1, before and after a slow timer"])
+        assert runs[KILL] == 1
+
+
+@pytest.mark.parametrize(("value", "verdict"), [("size 2", "violated"), ("size 4", "holds")])
+def test_a_step_that_is_missed_at_the_pace_of_tests_is_not_masked(scripted: Any, value: str, verdict: str) -> None:
+    scripted(lambda name, count, _: Run("a", "size 3" if name.startswith("no fault") and count < 3 else value, initial="size 2"))
+    found = result()
+    assert (found.verdict, found.masks) == (verdict, ["ConfigMap a: data.k"] * (verdict == "holds"))
 
 
 def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
