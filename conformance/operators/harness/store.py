@@ -11,7 +11,7 @@ from typing import NamedTuple, cast
 from kubeproof.conformance.operators.harness.record import Key, Write
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.storage.changes import Change as StoredChange
-from kubeproof.impl.apiserver.storage.changes import changes
+from kubeproof.impl.apiserver.storage.changes import changes, shared
 from kubeproof.impl.apiserver.storage.objects import PREFIX
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.store import Server, StoreError
@@ -117,7 +117,7 @@ class ObservedStore(Server):
         if not probe.succeeded:
             return None
         old = next((self._value(path, each) for each in cast(RangeResponse, probe.responses[0]).kvs), None)
-        new = json.loads(write.value) if isinstance(write, PutRequest) else None
+        new = shared(write.value, self.store.revision + 1) if isinstance(write, PutRequest) else None
         return _change(path, old, new)
 
     def _value(self, path: str, stored: KeyValue) -> Object | None:

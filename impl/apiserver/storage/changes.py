@@ -33,7 +33,7 @@ class Change:
     @cached_property
     def value(self) -> Object | None:
         """The object after the write; None if it was deleted."""
-        return None if self.is_deletion else _decoded(self._event.kv.value, self.version)
+        return None if self.is_deletion else shared(self._event.kv.value, self.version)
 
     @cached_property
     def previous(self) -> Object | None:
@@ -46,8 +46,8 @@ class Change:
         return with_version(known, self.version) if known else decoded(before.value, self.version)
 
 
-_decoded = lru_cache(maxsize=256)(decoded)
-"""Servers in one process decode each change once."""
+shared = lru_cache(maxsize=256)(decoded)
+"""As `decoded`, but the object must not be changed: servers in one process decode each change once."""
 
 
 def changes(events: Iterable[Event]) -> Iterator[Change]:

@@ -133,7 +133,7 @@ def replace(key: str, value: Object, old: Object, *, writes_new: bool = False) -
         if str(found.revision) != version_of(old):
             raise PreconditionFailed if found.revision else NotFound(found.at)
         if data == found.data and not (writes_new and found.is_new):  # Python takes 1 and true for equal
-            return found.value()
+            return new
     done = yield from _if_unchanged(name, parsed_version(version_of(old)), PutRequest(name, data))
     if done.succeeded:
         return with_version(new, _revision(done))
