@@ -5,7 +5,9 @@ from __future__ import annotations
 import gc
 import os
 import tempfile
+from asyncio.sslproto import SSLProtocol
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from multiprocessing import parent_process
 from multiprocessing.process import BaseProcess
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
 
 GARBAGE_THRESHOLDS = 500_000, 2, 2
 """Most of a test's objects live until its end, so a worker looks for garbage only after several tests."""
+TLS_BUFFER = 1 << 15
+"""asyncio would clear 256 KiB for each connection, and a client opens dozens for discovery. A record of TLS has 16 KiB."""
 
 
 class Task(NamedTuple):
@@ -165,6 +169,10 @@ def _become_worker() -> None:
         Thread(target=wait, args=(parent,), daemon=True).start()
         gc.freeze()  # a collection would copy all inherited memory
         gc.set_threshold(*GARBAGE_THRESHOLDS)
+        SSLProtocol.max_size = TLS_BUFFER
+        # Operators inherit the policy, under which a process that wakes does not preempt the one that has woken it (sched(7)).
+        with suppress(AttributeError, OSError):
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 def _resource(kind: Kind) -> str:

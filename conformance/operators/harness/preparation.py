@@ -17,6 +17,8 @@ from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create
 
 TOKEN_S = 365 * 24 * 3600
+ROUTES_S = 11
+"""By then the route controller has marked the nodes, which it would otherwise do in every test."""
 WITH_WEBHOOKS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "CustomResourceDefinition")
 
 
@@ -44,6 +46,7 @@ def _prepared(operator: Operator) -> Prepared:
         apply(_without_authorities(manifest), cluster.read, warnings.append)
         for _ in cluster.components.settle():
             pass
+    cluster.stay_awake(ROUTES_S)
     cluster.converge()
     token = _token(cluster, operator.service_account) if operator.service_account else ""
     return Prepared(cluster.snapshot(), identity, token, tuple(warnings))
