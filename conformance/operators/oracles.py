@@ -184,7 +184,8 @@ def _effect(difference: Difference) -> str:
     if path:
         values = [" ".join(value_of(difference, each).split()) for each in (got, expected)]
         is_short = max(map(len, values)) <= VALUE_LENGTH_MAX
-        return f"{shown(path)} of {name} " + (f"is {values[0]}, not {values[1]}" if is_short else "differs")
+        wanted = "but should be" if expected is None and name.endswith(OF_SETUP) else "not"
+        return f"{shown(path)} of {name} " + (f"is {values[0]}, {wanted} {values[1]}" if is_short else "differs")
     if not got or not expected:
         return f"{name} {'exists, but should not' if got else 'is missing'}"
     return f"there are {got} of {name}, not {expected}"

@@ -214,6 +214,9 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
             step, verb, resource = sporadic[0]
             yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
             break
+    failed = [each.failure.record for each in campaign.ledger.having(Status.CONFIRMED) if each.failure and not each.case.faults]
+    if failed and not campaign.stopped_by and not any(each.denied for each in failed):
+        yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     if samples and not any(record.elects_leader for record in samples):
         yield "`pause` does not apply: the operator elects no leader"
     if samples and not any(record.stale_lists for record in samples):

@@ -261,6 +261,7 @@ def test_a_step_that_is_missed_at_the_pace_of_tests_is_not_masked(scripted: Any,
     scripted(lambda name, count, _: Run("a", "size 3" if name.startswith("no fault") and count < 3 else value, initial="size 2"))
     found = result()
     assert (found.verdict, found.masks) == (verdict, ["ConfigMap a: data.k"] * (verdict == "holds"))
+    assert any("wait longer between its steps" in each for each in found.notes) == (verdict == "violated")
 
 
 def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:

@@ -216,7 +216,7 @@ def object_of_the_setup_is_changed(it: History, is_test: bool) -> None:
         (status_is_stale, "status.observedGeneration of Shop a is <earlier generation>"),
         (time_of_the_user_is_lost, f"spec.until of Job a is <time>, not {DEADLINE}"),
         (arguments_are_swapped, "spec.containers[cp].args of pod a is "),
-        (object_of_the_setup_is_changed, "data.k of ConfigMap a of the setup is w, not unchanged"),
+        (object_of_the_setup_is_changed, "data.k of ConfigMap a of the setup is w, but should be unchanged"),
     ],
 )
 def test_no_mask_hides_a_real_difference(story: Story, effect: str) -> None:
