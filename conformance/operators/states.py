@@ -25,6 +25,8 @@ State = dict[str, list[Fields]]
 """The objects by name. Those with generated names share one, such as `pod web-*`."""
 
 TIME, CURRENT, EARLIER = "<time>", "<current generation>", "<earlier generation>"
+HASH = "*"
+"""Stands for the hash of a pod template, which differs between runs if the template has a timestamp."""
 OF_SETUP = " of the setup"
 """Ends the name of an object that existed before the operator started. A state has only what has changed in it."""
 DAY_S = 86_400
@@ -40,11 +42,14 @@ PLACEMENT = frozenset(("metadata", "labels", f"topology.kubernetes.io/{name}") f
 OMITTED = frozenset(
     {"apiVersion", "kind", "metadata.uid", "metadata.resourceVersion", "metadata.generation", "metadata.managedFields"}
 )
+WORKLOADS = {"ReplicaSet": {"Deployment"}, "ControllerRevision": {"StatefulSet", "DaemonSet"}}
+"""The kinds in which built-in controllers keep pod templates, each with the kinds of their owners."""
 MAPS = frozenset({"status", "annotations", "labels", "data"})
 """These mean the same empty as absent, unlike `emptyDir` or a selector."""
 
 _DATE = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[+-]\d\d:?\d\d)?(?: UTC)?"
-_TIMES = re.compile(rf"{_DATE}|(?<![\w.])(?P<epoch>\d{{10}})(?:\d{{3}}){{0,3}}(?:\.\d+)?(?!\w)")
+_COMPACT = r"(?<![^\W_])(?P<day>20\d{6})[-_Tt]?\d{4}(?:\d\d)?Z?(?![^\W_])"
+_TIMES = re.compile(rf"{_DATE}|{_COMPACT}|(?<![\w.])(?P<epoch>\d{{10}})(?:\d{{3}}){{0,3}}(?:\.\d+)?(?!\w)")
 _TOKEN_VOLUME = re.compile(r"kube-api-access-\w{5}")
 _WORD = re.compile(r"[a-z0-9]+")
 
@@ -77,6 +82,14 @@ class RandomNames(NamedTuple):
         return name
 
 
+class Revision(NamedTuple):
+    """A pod template of a workload. `owner` is the workload's uid, and its highest number is the current template."""
+
+    number: int
+    owner: str
+    hash: str
+
+
 class Normaliser:
     """Normalises the objects of one run. It must `observe` each version of each object first.
 
@@ -95,6 +108,8 @@ class Normaliser:
 
     def observe(self, value: Object) -> None:
         """Remember the name, the uid and the addresses of an object."""
+        if revision := _revision(value):
+            self._alias(revision.hash, HASH)
         name = self.name(value)
         for text, what in _identifiers(value):
             if text not in self._aliases or what == "address":  # addresses are used again
@@ -121,6 +136,8 @@ class Normaliser:
         """The state that objects make up. Each is given as it was after the setup and as it is now; None stands for absent."""
         pairs = [*objects]
         alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_identifiers(now)))}
+        revisions = sorted(filter(None, (_revision(now) for _, now in pairs if now)))
+        alive |= {*{each.owner: each.hash for each in revisions}.values()}
         if alive != self._alive:
             self._alive, self._fields = alive, {}
         found: State = {}
@@ -135,7 +152,7 @@ class Normaliser:
         return found
 
     def fields(self, value: Object, alive: set[str] | None = None) -> Fields:
-        """The values of an object by their paths. With `alive`, identifiers that are not among them are marked as deleted."""
+        """The values of an object by their paths. With `alive`, other identifiers are marked as deleted or outdated."""
         if value["kind"] == "Secret":
             decoded = {key: base64.b64decode(text or "").decode("latin-1") for key, text in (value.get("data") or {}).items()}
             value = {**value, "data": decoded}
@@ -182,14 +199,19 @@ class Normaliser:
         if (pieces := self._texts.get(text)) is None:
             pieces = self._texts[text] = _cut(text, [each for each in self._aliases if each in text])
         if len(pieces) > 1:
-            text = "".join(
-                self._aliases[each] + ("" if alive is None or each in alive else " (deleted)") if number % 2 else each
-                for number, each in enumerate(pieces)
-            )
+            text = "".join(self._reference(each, alive) if number % 2 else each for number, each in enumerate(pieces))
         return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text)) if _may_be_made_up(text) else text
 
+    def _reference(self, identifier: str, alive: set[str] | None) -> str:
+        alias = self._aliases[identifier]
+        return alias if alive is None or identifier in alive else f"{alias} ({'outdated' if alias == HASH else 'deleted'})"
+
     def _time(self, found: re.Match[str]) -> str:
-        is_number = found["epoch"] and abs(int(found["epoch"]) - time.time()) > DAY_S
+        now = time.time()
+        if found["day"]:
+            is_number = all(found["day"] != time.strftime("%Y%m%d", time.gmtime(now + days * DAY_S)) for days in (-1, 0, 1))
+        else:
+            is_number = bool(found["epoch"]) and abs(int(found["epoch"]) - now) > DAY_S
         return found[0] if is_number or found[0] in self._literal else TIME
 
 
@@ -199,7 +221,7 @@ def is_derived(value: Object) -> bool:
     labels, owners = metadata.get("labels") or {}, {each["kind"] for each in metadata.get("ownerReferences") or ()}
     match value["kind"]:
         case "ControllerRevision":
-            return bool(owners & {"StatefulSet", "DaemonSet"})
+            return bool(owners & WORKLOADS["ControllerRevision"])
         case "ReplicaSet":
             return "Deployment" in owners and not value["spec"].get("replicas")
         case "ConfigMap":
@@ -243,6 +265,18 @@ def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
         spec, status = value.get("spec") or {}, value.get("status") or {}
         addresses = [*(spec.get("clusterIPs") or ()), *(each["ip"] for each in status.get("podIPs") or ())]
         yield from ((each, "address") for each in addresses if each != "None")
+
+
+def _revision(value: Object) -> Revision | None:
+    """The template for which a built-in controller has created a ReplicaSet or a ControllerRevision."""
+    if (workloads := WORKLOADS.get(value["kind"])) is None:
+        return None
+    metadata = value["metadata"]
+    owners = [each["uid"] for each in metadata.get("ownerReferences") or () if each["kind"] in workloads]
+    number = str(value.get("revision") or (metadata.get("annotations") or {}).get("deployment.kubernetes.io/revision"))
+    suffix = metadata["name"].rpartition("-")[2]
+    is_hashed = owners and number.isdecimal() and suffix in (metadata.get("labels") or {}).values()
+    return Revision(int(number), owners[0], suffix) if is_hashed else None
 
 
 def _leaves(value: Any, path: Path) -> Iterator[tuple[Path, Value]]:

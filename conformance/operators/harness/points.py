@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Sequence
 
@@ -10,6 +11,8 @@ from kubeproof.conformance.operators.harness.store import Change
 
 PREFIX_MAX, SUFFIX = 58, 5
 """The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
+TIME = re.compile(r"\d{8}[-t]?\d{2,}")
+"""A time in a name, in seconds since 1970 or like 20300131-1200."""
 
 
 class Points:
@@ -25,10 +28,14 @@ class Points:
 
     def next(self, step: int, verb: str, subresource: str, change: Change) -> Point:
         """The point of a write that is about to happen."""
-        key, prefix = change.key, change.value["metadata"].get("generateName", "")[:PREFIX_MAX]
+        key, metadata = change.key, change.value["metadata"]
+        prefix = metadata.get("generateName", "")[:PREFIX_MAX]
         self.kinds[key.resource] = change.value.get("kind", key.resource)
         is_generated = prefix and key.name[:-SUFFIX] == prefix
-        name = "/".join(filter(None, (key.namespace, f"{prefix}*" if is_generated else key.name)))
+        name = f"{prefix}*" if is_generated else key.name
+        if template := (metadata.get("labels") or {}).get("pod-template-hash"):
+            name = name.replace(f"-{template}", "-*")
+        name = "/".join(filter(None, (key.namespace, TIME.sub("*", name))))
         return self._numbered(Point(step, verb, "/".join(filter(None, (key.resource, subresource))), name, 0))
 
     def fault_at(self, point: Point) -> int | None:

@@ -121,6 +121,30 @@ def everything_that_varies(it: History, is_test: bool) -> None:
     it.put("Shop", "a", {"generation": 3 + is_test}, status=status | {"observedGeneration": 3 + is_test, "since": it.now()})
 
 
+@pytest.mark.parametrize(("workload", "kind"), [("Deployment", "ReplicaSet"), ("StatefulSet", "ControllerRevision")])
+@pytest.mark.parametrize("is_restarted", [True, False])
+def test_the_hash_of_a_template_with_a_timestamp(workload: str, kind: str, is_restarted: bool) -> None:
+    """The fault-free runs start within one second, and so have the same hashes."""
+
+    def story(it: History, is_test: bool) -> None:
+        owner, hashes = owned_by(it.put(workload, "a")), [it.word(10), it.word(10)] if is_test else ["57b946b67f", "6d4cf56db6"]
+        for number, each in enumerate(hashes, 1):
+            own = {"labels": {"hash": each}, "annotations": {"deployment.kubernetes.io/revision": str(number)}}
+            it.put(kind, f"a-{each}", owner | own, actor="controller", spec={"replicas": number - 1})
+        running = hashes[is_restarted or not is_test]
+        it.put("Pod", f"a-{running}-", {"labels": {"hash": running}}, actor="controller")
+
+    effect = "metadata.labels.hash of pod a-*-* is * (outdated), not *"
+    assert [effect in each.effect for each in findings(story)] == [True] * (not is_restarted)
+
+
+@pytest.mark.parametrize(("form", "is_time"), [("%Y%m%d%H%M%S", True), ("%Y%m%d-%H%M", True), ("20200101%H%M%S", False)])
+def test_a_time_of_today_in_a_name(form: str, is_time: bool) -> None:
+    name = f"backup-{time.strftime(form)}"
+    found = Normaliser(RandomNames()).short_name({"kind": "Job", "metadata": {"name": name}})
+    assert found == ("backup-<time>" if is_time else name)
+
+
 def test_what_varies_by_itself_is_masked_and_named() -> None:
     assert findings(everything_that_varies) == []
     assert oracles_of(everything_that_varies).reference.masks() == [
