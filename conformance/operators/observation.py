@@ -39,6 +39,8 @@ class Observer:
         """Take note of a write."""
         self._initial.setdefault(write.key, write.old)
         self.normaliser.observe(subject_of(write))
+        if write.starts_rollout:
+            self.normaliser.rollouts[subject_of(write)["metadata"]["uid"]] = write.step
         if write.actor in AUTHORS:
             name = self.normaliser.name(subject_of(write))
             self.authored |= {name, name + OF_SETUP}

@@ -13,7 +13,7 @@ from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.operators.states import OF_SETUP, State, Value, shown
+from kubeproof.conformance.operators.states import OF_SETUP, ROLLOUT, State, Value, shown
 from kubeproof.conformance.systems.kubernetes.sentences import listed
 
 NAMED = 2
@@ -81,6 +81,8 @@ class Oracles(NamedTuple):
         """What is wrong in the state after a step, and notes. `authored` has the objects that the operator has written."""
         wrong, notes = [], []
         for each in self.reference.expected[step].differences(state):
+            if each.path == ROLLOUT and not _is_rollout_missed(each, faults):
+                continue
             if each.is_harmless:
                 notes.append(f"{shown(each.path)} of {each.object} differs")
             elif any(self._is_left_by_skipped_step(each, fault, step) for fault in faults):
@@ -137,6 +139,14 @@ class Oracles(NamedTuple):
                 ]
                 yield Finding.of(property_, map(_without_namespace, names), _some(texts))
             explained = explained | {*extra}  # what is created once more is also deleted once more
+
+
+def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
+    """Whether the last rollout is too early. An operator that observes two steps as one may find that they need none."""
+    expected, got = difference.expected, difference.got
+    if not (isinstance(expected, int) and isinstance(got, int)):
+        return False
+    return got < expected and not any(each.span > 1 and each.step <= expected < each.step + each.span for each in faults)
 
 
 def _of_differences(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:

@@ -27,6 +27,8 @@ State = dict[str, list[Fields]]
 TIME, CURRENT, EARLIER = "<time>", "<current generation>", "<earlier generation>"
 HASH = "*"
 """Stands for the hash of a pod template, which differs between runs if the template has a timestamp."""
+ROLLOUT = ("the step of the last rollout",)
+"""An additional field of a workload whose pod template has a timestamp. Nothing else shows whether that was renewed."""
 OF_SETUP = " of the setup"
 """Ends the name of an object that existed before the operator started. A state has only what has changed in it."""
 DAY_S = 86_400
@@ -42,7 +44,7 @@ PLACEMENT = frozenset(("metadata", "labels", f"topology.kubernetes.io/{name}") f
 OMITTED = frozenset(
     {"apiVersion", "kind", "metadata.uid", "metadata.resourceVersion", "metadata.generation", "metadata.managedFields"}
 )
-WORKLOADS = {"ReplicaSet": {"Deployment"}, "ControllerRevision": {"StatefulSet", "DaemonSet"}}
+TEMPLATE_OWNERS = {"ReplicaSet": {"Deployment"}, "ControllerRevision": {"StatefulSet", "DaemonSet"}}
 """The kinds in which built-in controllers keep pod templates, each with the kinds of their owners."""
 MAPS = frozenset({"status", "annotations", "labels", "data"})
 """These mean the same empty as absent, unlike `emptyDir` or a selector."""
@@ -102,6 +104,8 @@ class Normaliser:
         self._texts: dict[str, tuple[str, ...]] = {}
         """The texts that were normalised, each cut at the identifiers in it."""
         self._names: dict[tuple[str, str], str] = {}
+        self.rollouts: dict[str, int] = {}
+        """For the uid of each workload the last step in which its pod template has changed."""
         self._alive: set[str] = set()
         self._fields: dict[int, tuple[Object, Fields]] = {}
         """The objects of earlier states by their ids. Their fields stay the same for as long as the aliases and `_alive` do."""
@@ -145,7 +149,7 @@ class Normaliser:
             if now and not initial and not is_derived(now):
                 name = self.name(now)
                 if id(now) not in self._fields:
-                    self._fields[id(now)] = now, self.fields(now, alive)
+                    self._fields[id(now)] = now, self._with_rollout(now, self.fields(now, alive))
                 found.setdefault(name, []).append(self._fields[id(now)][1])
             elif initial and not is_derived(initial) and (changes := self._changes(initial, now, alive)):
                 found[self.name(initial) + OF_SETUP] = [changes]
@@ -185,7 +189,12 @@ class Normaliser:
         if now is None:
             return {("exists",): False}
         before, after = self.fields(initial, {*alive, *dict(_identifiers(initial))}), self.fields(now, alive)
-        return {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()}
+        return self._with_rollout(now, {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()})
+
+    def _with_rollout(self, value: Object, fields: Fields) -> Fields:
+        step = self.rollouts.get(value["metadata"].get("uid", ""))
+        of_template = (each for path, each in fields.items() if path[:2] == ("spec", "template"))
+        return fields | {ROLLOUT: step} if step is not None and any(TIME in str(each) for each in of_template) else fields
 
     def _alias(self, text: str, alias: str) -> None:
         if text not in self._aliases:
@@ -221,7 +230,7 @@ def is_derived(value: Object) -> bool:
     labels, owners = metadata.get("labels") or {}, {each["kind"] for each in metadata.get("ownerReferences") or ()}
     match value["kind"]:
         case "ControllerRevision":
-            return bool(owners & WORKLOADS["ControllerRevision"])
+            return bool(owners & TEMPLATE_OWNERS["ControllerRevision"])
         case "ReplicaSet":
             return "Deployment" in owners and not value["spec"].get("replicas")
         case "ConfigMap":
@@ -269,7 +278,7 @@ def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
 
 def _revision(value: Object) -> Revision | None:
     """The template for which a built-in controller has created a ReplicaSet or a ControllerRevision."""
-    if (workloads := WORKLOADS.get(value["kind"])) is None:
+    if (workloads := TEMPLATE_OWNERS.get(value["kind"])) is None:
         return None
     metadata = value["metadata"]
     owners = [each["uid"] for each in metadata.get("ownerReferences") or () if each["kind"] in workloads]

@@ -86,6 +86,7 @@ class Cluster:
         """The revision of the store after each write."""
         self.now = max(time.time(), snapshot.now)
         self._horizon = self._awake_until = self._follow_up = self.now
+        self._rollout_at = 0.0
         self._store = ObservedStore(snapshot.content)
         for _ in range(seed % REVISIONS_SKIPPED_MAX):
             self._store.do(PutRequest(b"skipped"), 0)
@@ -163,6 +164,13 @@ class Cluster:
         """Let so much time pass although only periodic controllers have timers."""
         self._awake_until = self.now + seconds
 
+    def rest_of_rollout_second(self) -> float:
+        """What remains of the second in which the operator has changed a pod template.
+
+        A timestamp in it may have whole seconds. A step that followed at once could not restart the pods with another one.
+        """
+        return int(self._rollout_at) + 1 - time.time()
+
     def jump(self) -> bool:
         """Set the components' clock to their next timer, if they still have something to do. Returns whether they have."""
         limit = max(self._horizon, self._follow_up)
@@ -194,6 +202,8 @@ class Cluster:
         write = origin.completes(write) if origin.completes else write
         if origin.completes or origin.actor == USER:
             self._follow_up = self.now + FOLLOW_UP_S
+        if origin.completes and write.starts_rollout:
+            self._rollout_at = time.time()
         self.writes.append(write)
         self.versions.append(version)
 

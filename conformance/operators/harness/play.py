@@ -175,15 +175,15 @@ class Play:
         turns = None
         while True:
             await lock_step.work(turns)
-            turns = None
+            turns, missing_s = None, max(silence.missing_s, self._cluster.rest_of_rollout_second())
             if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_down:
                 lock_step.staleness = 0
                 await self._deployment.start()
             elif await self._deployment.is_starting() and not lock_step.is_too_stale:
                 await lock_step.sleep(SLICE_S)
                 silence.in_step_s = 0
-            elif silence.missing_s > 0 and not (lock_step.is_too_stale or self._is_down):
-                await self._sleep(silence.missing_s)
+            elif missing_s > 0 and not (lock_step.is_too_stale or self._is_down):
+                await self._sleep(missing_s)
             elif not lock_step.is_too_stale and self._cluster.jump():
                 turns = self._cluster.components.sync()
             elif self._lagging:

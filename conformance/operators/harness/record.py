@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.strategy import Object
 
 OPERATOR, USER = "operator", "user"
 """Actors. The others are built-in components, named by their user agents."""
+WORKLOADS = "deployments.apps", "statefulsets.apps", "daemonsets.apps"
 
 
 class Key(NamedTuple):
@@ -46,6 +47,13 @@ class Write(NamedTuple):
     replica: int = 0
     point: Point | None = None
     hits_newer_uid: bool = False
+
+    @property
+    def starts_rollout(self) -> bool:
+        """Whether it gives a built-in workload its first pod template, or another one."""
+        if not self.new or self.key.resource not in WORKLOADS:
+            return False
+        return not self.old or self.old["spec"].get("template") != self.new["spec"].get("template")
 
 
 class Entry(NamedTuple):

@@ -138,6 +138,25 @@ def test_the_hash_of_a_template_with_a_timestamp(workload: str, kind: str, is_re
     assert [effect in each.effect for each in findings(story)] == [True] * (not is_restarted)
 
 
+@pytest.mark.parametrize(
+    ("steps", "span", "is_found"),
+    [((1, 2), 1, False), ((2,), 1, False), ((1, 2, 3), 1, False), ((1,), 1, True), ((1,), 2, False)],
+)
+def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int, is_found: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        for step in (1, 2, 3):
+            if step in (steps if is_test else (1, 2)):
+                template = {"metadata": {"annotations": {"restartedAt": f"2030-01-0{step}{it.now()[10:]}"}}}
+                it.put("Deployment", "a", spec={"template": template})
+                it.writes[-1] = it.writes[-1]._replace(key=Key("deployments.apps", "default", "a"))
+            if step < 3:
+                it.end_step(is_skipped=is_test and step == 1)
+
+    found, _ = oracles_of(story, ["patch"] * 3).check(recorded(story, 9, Fault("down", 1, span=span)), {})
+    effect = "after step 2, the step of the last rollout of Deployment a is 1, not 2"
+    assert [each.effect for each in found[:1]] == [effect] * is_found
+
+
 @pytest.mark.parametrize(("form", "is_time"), [("%Y%m%d%H%M%S", True), ("%Y%m%d-%H%M", True), ("20200101%H%M%S", False)])
 def test_a_time_of_today_in_a_name(form: str, is_time: bool) -> None:
     name = f"backup-{time.strftime(form)}"

@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import pickle
+import time
 from typing import Any
 
 import pytest
 
 from kubeproof.conformance.operators.harness import idleness, lock_step, play
 from kubeproof.conformance.operators.harness.activity import SamplingProbe
+from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
-from kubeproof.conformance.operators.harness.record import Denied, Key, Record
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Record
 from kubeproof.conformance.operators.harness.runner import Harness
+from kubeproof.conformance.operators.harness.store import Origin
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.client.requests import create
 from kubeproof.tests.conformance.operators.harness.widgets import (
     COMMAND,
     CREATE,
@@ -187,3 +191,14 @@ def test_a_webhook_that_it_does_not_serve_is_named() -> None:
     record = run(operator(setup=[WEBHOOKS]), judge=Counts([2]))
     assert (maps(record.states[1]), record.webhook_calls) == (["a-1", "a-2"], 0)
     assert any('"widgets.demo.example" was not called' in each for each in record.warnings)
+
+
+@pytest.mark.parametrize(
+    ("resource", "waits"), [("apis/apps/v1/namespaces/default/deployments", True), ("api/v1/namespaces", False)]
+)
+def test_a_step_outlasts_the_second_of_a_rollout(monkeypatch: pytest.MonkeyPatch, resource: str, waits: bool) -> None:
+    cluster = Cluster(operator(), Snapshot(), "")
+    monkeypatch.setattr(time, "time", lambda: 1_900_000_000.25)
+    request = create(f"/{resource}", DEPLOYMENT if waits else {"metadata": {"name": "a"}})
+    assert cluster.begin(request, Origin(OPERATOR, "create", completes=lambda write: write))[1].code == 201
+    assert max(0, cluster.rest_of_rollout_second()) == 0.75 * waits
