@@ -6,7 +6,7 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import count
 from pathlib import Path
 from zlib import crc32
@@ -252,15 +252,18 @@ class Campaign:
 
     def _controlled_by(self, outcome: Outcome) -> None:
         record = outcome.record
-        is_timed = record.longest_silence_s > self.patience_s or record.ending.step in self.reference.timed
-        if record.ending.reason == "unexpected-state" and (is_timed or not self._misses_step(self._checked(outcome)[0])):
+        # A slow timer may have set a field back, but it does not explain an object that nobody has written.
+        explained = self.reference.written_last(record) if record.longest_silence_s > self.patience_s else ()
+        is_usable = record.ending.step in self.reference.timed or not self._misses_step(self._checked(outcome)[0], explained)
+        if record.ending.reason == "unexpected-state" and is_usable:
             self.samples.append(record)
             self._relearn()
         self._without_fault(outcome)
 
-    def _misses_step(self, findings: Sequence[Finding]) -> bool:
+    def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
         """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
-        return any(self.reference.is_outdated(it.step or 0, each) for it in findings for each in it.differences)
+        differences = ((it.step or 0, each) for it in findings for each in it.differences if each.object not in explained)
+        return any(self.reference.is_outdated(step, each) for step, each in differences)
 
     def _task(self, case: Case, *, is_patient: bool = False, is_retry: bool = False) -> Task:
         assert self.probe

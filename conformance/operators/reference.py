@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place
 from kubeproof.conformance.operators.observation import Observation, Observer, subject_of
-from kubeproof.conformance.operators.states import RandomNames, State
+from kubeproof.conformance.operators.states import OF_SETUP, RandomNames, State
 
 
 class Reference(NamedTuple):
@@ -61,6 +61,16 @@ class Reference(NamedTuple):
         """Whether a field still has the value that is expected before the step."""
         before = self.expected[step - 1].shapes.get(difference.object) if step and difference.path else None
         return before is not None and any(each.get(difference.path) == difference.got for each in before.objects)
+
+    def written_last(self, record: Record) -> set[str]:
+        """The names of the objects that were written in the last step of a run."""
+        observer, found = Observer(self.random_names, self.literal), set()
+        for write in record.writes:
+            observer.follow(write)
+            if write.step == record.ending.step:
+                name = observer.normaliser.name(subject_of(write))
+                found |= {name, name + OF_SETUP}
+        return found
 
     def regenerated_in(self, run: Observation) -> Iterator[Place]:
         """The fields in which the operator has replaced a random value, such as a password, by another. Masks hide that."""

@@ -45,6 +45,8 @@ class Run(NamedTuple):
     log: str = "ready"
     initial: str = ""
     """The value of a ConfigMap `a` that exists before the step."""
+    written: str = "abc"
+    """The other ConfigMaps are in the state without a write."""
 
 
 Script = Callable[[str, int, OperatorTest], Run | None]
@@ -67,6 +69,8 @@ class Scripted:
         for each in run.names:
             key, metadata = Key("configmaps", "default", each), {"name": each, "uid": f"uid-{each}-{test.seed}"}
             state[key] = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"k": run.value}}
+            if each not in run.written:
+                continue
             writes.append(
                 Write(1, OPERATOR, "create", key, None, state[key], 1, Point(1, "create", "configmaps", f"default/{each}", 1))
             )
@@ -262,6 +266,26 @@ def test_a_step_that_is_missed_at_the_pace_of_tests_is_not_masked(scripted: Any,
     found = result()
     assert (found.verdict, found.masks) == (verdict, ["ConfigMap a: data.k"] * (verdict == "holds"))
     assert any("wait longer between its steps" in each for each in found.notes) == (verdict == "violated")
+
+
+@pytest.mark.parametrize(("written", "verdict"), [("b", "violated"), ("ab", "unknown")])
+def test_a_timer_explains_only_the_objects_that_are_written_in_its_step(scripted: Any, written: str, verdict: str) -> None:
+    """If the operator writes `a`, the timer may have set it back. That write is in no test, which leaves a gap."""
+
+    def script(name: str, count: int, test: OperatorTest) -> Run:
+        if name.startswith("no fault") and count < 3:
+            return Run("a", "size 3", initial="size 2")
+        return Run(
+            "ab" if test.patience_s > 12 else "a",
+            "size 2",
+            initial="size 2",
+            silence_s=12 * (test.patience_s > 12),
+            written=written,
+        )
+
+    scripted(script)
+    found = result()
+    assert (found.verdict, "ConfigMap a: data.k" in found.masks) == (verdict, verdict != "violated")
 
 
 def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
