@@ -18,6 +18,8 @@ from kubeproof.impl.apiserver.names import (
 )
 from kubeproof.impl.apiserver.strategy import METADATA, Kind, Object, Strategy
 
+LOCAL = {"type": "Available", "status": "True", "reason": "Local", "message": "Local APIServices are always available"}
+
 
 class ApiServiceStrategy(Strategy):
     """The name is the version and the group."""
@@ -26,10 +28,17 @@ class ApiServiceStrategy(Strategy):
     subresources = ("status",)
     kept_by_status = METADATA
     needs_finalizer_domains = False
+    updates_without_version = False
 
     def default(self, value: Object) -> None:
         if "service" in value["spec"]:
             fill(value["spec"]["service"], port=443)
+
+    def prepare_for_create(self, value: Object) -> None:
+        super().prepare_for_create(value)
+        # The API server itself serves a group without a service, so no probe is awaited (pkg/registry/apiservice/strategy.go).
+        if "service" not in value["spec"]:
+            value["status"] = {"conditions": [LOCAL | {"lastTransitionTime": value["metadata"]["creationTimestamp"]}]}
 
     def validate(self, value: Object, old: Object | None, subresource: str) -> Iterator[Cause]:  # noqa: ARG002
         if subresource == "status":

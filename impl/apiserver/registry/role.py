@@ -33,7 +33,10 @@ class RoleStrategy(Strategy):
             if not selectors:
                 yield required(path, "at least one clusterRoleSelector required if aggregationRule is non-nil")
             for number, selector in enumerate(selectors):
-                yield from label_selectors.problems(selector, f"{path}[{number}]")
+                if causes := [*label_selectors.problems(selector, f"{path}[{number}]")]:
+                    yield from causes
+                    # Kubernetes also tries to convert the selector, and reports that failure with the empty result.
+                    yield invalid_value(f"{path}[{number}]", None, "invalid label selector.")
 
     def _rule(self, rule: Object, field: str) -> Iterator[Cause]:
         if not rule.get("verbs"):

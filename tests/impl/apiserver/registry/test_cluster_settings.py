@@ -76,3 +76,21 @@ def test_immutable(path: str, value: dict[str, Any], patch: dict[str, Any], fiel
     client = Client()
     client.create("a", path, **value)
     assert causes(client.send("PATCH", f"{path}/a", patch, MERGE)[1]) == {(field, "FieldValueInvalid")}
+
+
+def test_only_a_local_api_service_is_available_from_its_creation():
+    client = Client()
+    spec = {"version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1}
+    local = client.create("v1.a.io", SERVICES, spec=spec | {"group": "a.io"})
+    (condition,) = local["status"]["conditions"]
+    assert (condition["type"], condition["status"], condition["reason"]) == ("Available", "True", "Local")
+    assert condition["lastTransitionTime"] == local["metadata"]["creationTimestamp"]
+    remote = spec | {"group": "b.io", "service": {"namespace": "default", "name": "b"}}
+    assert client.create("v1.b.io", SERVICES, spec=remote, status=local["status"])["status"] == {}
+
+
+def test_an_update_of_an_api_service_needs_a_version():
+    client = Client()
+    spec = {"group": "a.io", "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1}
+    client.create("v1.a.io", SERVICES, spec=spec)
+    assert client.send("PUT", f"{SERVICES}/v1.a.io", {"metadata": {"name": "v1.a.io"}, "spec": spec})[0] == 422

@@ -22,6 +22,14 @@ ROLE = {"kind": "ClusterRole", "name": "view"}
         (CLUSTER_ROLES, {"rules": [{"verbs": ["get"], "nonResourceURLs": ["/x"]}]}, ""),
         (CLUSTER_ROLES, {"rules": [READ | {"nonResourceURLs": ["/x"]}]}, "rules[0].nonResourceURLs Invalid"),
         (CLUSTER_ROLES, {"aggregationRule": {}}, "aggregationRule.clusterRoleSelectors Required"),
+        (
+            CLUSTER_ROLES,
+            {"aggregationRule": {"clusterRoleSelectors": [{}, {"matchExpressions": [{"key": "a", "operator": "In"}]}]}},
+            (
+                "aggregationRule.clusterRoleSelectors[1] Invalid, "
+                "aggregationRule.clusterRoleSelectors[1].matchExpressions[0].values Required"
+            ),
+        ),
         (BINDINGS, {"roleRef": ROLE, "subjects": [{"kind": "ServiceAccount", "name": "a"}]}, ""),
         (
             CLUSTER_BINDINGS,
