@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from bisect import bisect_left
+from itertools import zip_longest
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.metadata import GENERATED
@@ -42,9 +43,7 @@ MISSING = Described("nothing")
 
 def shown(value: Any) -> str:
     """One side of a difference, for people."""
-    if isinstance(value, Described):
-        return str(value)
-    return f"{len(value)} elements" if isinstance(value, list) else json.dumps(value)
+    return str(value) if isinstance(value, Described) else json.dumps(value)
 
 
 class VersionBetween(str):
@@ -78,12 +77,10 @@ class Comparison:
                     return found
             return None
         if isinstance(expected, list) and isinstance(seen, list):
-            for number, pair in enumerate(zip(expected, seen, strict=False)):
+            for number, pair in enumerate(zip_longest(expected, seen, fillvalue=MISSING)):
                 if found := self.difference(*pair, f"{field}[{number}]"):
                     return found
-            if len(expected) == len(seen):
-                return None
-            return Difference(field, expected, seen)
+            return None
         if type(expected) is type(seen) and expected == seen:
             return None
         if isinstance(seen, str) and isinstance(expected, str | int):

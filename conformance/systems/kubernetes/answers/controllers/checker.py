@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
+from itertools import zip_longest
 from typing import Any, NamedTuple
 
 from msgspec import UNSET
@@ -15,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison impor
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import differences, new_cloud
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Cluster, Sent
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names
+from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names, UnknownUid
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import BINDER
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, ControllersHeader, Object, Step
 from kubeproof.conformance.systems.kubernetes.answers.controllers.steps import User, resource_of
@@ -237,12 +238,21 @@ def _fields(expected: Any, seen: Any, field: str = "") -> Iterator[tuple[str, An
     if isinstance(expected, dict) and isinstance(seen, dict):
         for name in sorted({*expected, *seen}):
             yield from _fields(expected.get(name, MISSING), seen.get(name, MISSING), f"{field}.{name}" if field else name)
+    elif isinstance(expected, list) and isinstance(seen, list):
+        for number, pair in enumerate(zip_longest(expected, seen, fillvalue=MISSING)):
+            if any(each is MISSING for each in pair):
+                yield f"{field}[{number}]", *pair
+            else:
+                yield from _fields(*pair, f"{field}[{number}]")
+    elif isinstance(expected, UnknownUid) and seen != expected:
+        yield from _fields(expected.actual, seen, field)
     elif expected != seen:
         yield field, expected, seen
 
 
 def _may_vary(path: str, field: str, varies: list[str]) -> bool:
     """Whether a field was not the same in all recordings, for this object or one with an interchangeable name."""
+    field = field.partition("[")[0]  # A list varies as a whole.
     for each in varies:
         varying_path, _, varying_field = each.partition(": ")
         if NUMBER.sub("~", varying_path) == NUMBER.sub("~", path) and f"{field}.".startswith(f"{varying_field}."):
@@ -255,7 +265,8 @@ def _cloud_differences(cloud: Cloud, step: Step, varies: list[str]) -> Iterator[
     for number, line in step.facts:
         calls = None if line.cloud_calls is UNSET or "cloud calls" in varies else line.cloud_calls
         for part, expected, seen in differences(cloud, calls, None if line.cloud_has is UNSET else line.cloud_has):
-            yield Difference(number, step.number, part, "", expected, seen)
+            for difference in _fields(expected, seen):
+                yield Difference(number, step.number, part, *difference)
 
 
 def _cloud_controller_manager(cloud: Cloud, handle: Handle, notify: Any) -> ControllerManager:

@@ -63,7 +63,7 @@ def differences(cloud: Cloud, calls: Any, has: Any) -> Iterator[tuple[str, Any, 
     if isinstance(has, list):
         routes = _distinct([{"Name": each.name, "Node": each.node, "CIDR": each.cidr} for each in resources.routes])
         if routes != _distinct(has):
-            yield "routes", routes, has
+            yield "routes", routes, _distinct(has)
     elif has is not None:
         balancers = {each.service: {"Nodes": [*each.nodes], "Ports": [*each.ports]} for each in resources.balancers}
         if balancers != has:

@@ -44,6 +44,20 @@ class Found(NamedTuple):
         return uid
 
 
+class UnknownUid(str):
+    """A uid that no listed object has. A recording has `unknown` for it, or the `actual` uid that a step has made up."""
+
+    __slots__ = ("actual",)
+    actual: str
+
+    @classmethod
+    def of(cls, actual: str) -> UnknownUid:
+        """The text `unknown` in place of this uid."""
+        uid = cls("unknown")
+        uid.actual = actual
+        return uid
+
+
 class Names:
     """Relates the names of a recording to those of the cluster at the last rest."""
 
@@ -132,7 +146,7 @@ class Names:
         if isinstance(value, dict):
             texts = {name: self._with_texts(each) for name, each in value.items()}
             if "uid" in value and value["uid"] not in self._uids:
-                texts["uid"] = "unknown"
+                texts["uid"] = UnknownUid.of(value["uid"])
             if {"kind", "name", "uid"} <= texts.keys():
                 texts["name"] = self._paths.get(f"{value['kind']}/{value['name']}", f"/{texts['name']}").partition("/")[2]
             return texts

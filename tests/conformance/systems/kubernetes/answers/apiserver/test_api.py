@@ -123,7 +123,7 @@ def test_a_wrong_answer_is_found_where_it_is(tmp_path: Path, number: int, field:
     result = check(tmp_path / "x", lines)
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "same_answers")
     assert (result.details["line"], result.details["events"]) == (number + 2, number)
-    assert str(result.details["field"]).replace("[", ".").replace("]", "") == field
+    assert str(result.details["field"]).replace("[", ".").replace("]", "") == (f"{field}.0" if value == [] else field)
 
 
 def test_a_missing_event_and_other_orders_are_found(tmp_path: Path) -> None:

@@ -191,3 +191,31 @@ def test_uids_of_other_namespaces_and_of_no_object(tmp_path: Path) -> None:
     at_rest: dict[str, Line] = {"other/a": {}, "demo/b": {"metadata": {"ownerReferences": shown}}}
     result = check(tmp_path, one_step("ConfigMap", do, at_rest, namespaces=["demo", "other"]))
     assert result.verdict is Verdict.HOLDS, result.message
+
+
+BOSS = {"kind": "Boss", "name": "b", "uid": "123"}
+
+
+def with_owners(owners: list[Line]) -> list[Line]:
+    """A recording in which an object that was created with an owner of an unknown kind converges with these owners."""
+    do = [created("ConfigMap", "a", metadata={"ownerReferences": [BOSS | {"apiVersion": "example.com/v1"}]})]
+    return one_step("ConfigMap", do, {"demo/a": {"metadata": {"ownerReferences": owners}}})
+
+
+def test_a_uid_that_a_step_has_made_up_may_be_recorded_as_it_is(tmp_path):
+    assert check(tmp_path, with_owners([BOSS])).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("owners", "message"),
+    [
+        ([BOSS | {"uid": "124"}], '[0].uid: expected "123", got "124"'),
+        ([BOSS | {"name": "c"}], '[0].name: expected "b", got "c"'),
+        ([BOSS, {"name": "c"}], '[1]: expected nothing, got {"name": "c"}'),
+    ],
+)
+def test_the_element_that_differs_is_named(tmp_path, owners, message):
+    lines = with_owners(owners)
+    assert check(tmp_path, lines).message.endswith(f"ConfigMap/demo/a: metadata.ownerReferences{message}")
+    varies = {"step": 1, "varies": ["ConfigMap/demo/a: metadata.ownerReferences"]}
+    assert check(tmp_path, [*lines, varies]).verdict is Verdict.HOLDS
