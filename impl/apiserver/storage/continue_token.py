@@ -27,12 +27,13 @@ class ContinueToken(NamedTuple):
         """The token that a client sends back. Raises BadRequest for anything else."""
         try:
             fields = json.loads(urlsafe_b64decode(text + "=" * (-len(text) % 4)))
-            token = cls(fields["start"], fields["rv"])
+            start = fields["start"]
+            version = fields["rv"]
         except (ValueError, KeyError, TypeError, RecursionError):
             raise BadRequest("invalid continue token") from None
-        start, version = token
         if fields.get("v") != API_VERSION or not isinstance(start, str) or type(version) is not int or not start or not version:
             raise BadRequest("invalid continue token")
         if not {".", ".."}.isdisjoint(start.split("/")):
             raise BadRequest("invalid continue token: the key leaves the collection")
-        return token
+        # Kubernetes accepts a leading slash, which its watch cache writes into tokens (pkg/storage/continue.go).
+        return cls(start.removeprefix("/"), version)

@@ -1,7 +1,8 @@
 """Judges recorded answers of Kubernetes' storage layer: requests on one store, each with its answer and with wrong ones.
 
 A consistent or exact read has one right answer, that of the reference. A read that is only "not older than" a version may show
-any state from that version on, so each of those is right. What a recording lists as `wrong` must be none of the right answers.
+any state from that version on, so each of those is right. A page may have the continue token of etcd or that of the watch cache.
+What a recording lists as `wrong` must be none of the right answers.
 """
 
 from __future__ import annotations
@@ -293,19 +294,33 @@ class StorageChecker(ComparingChecker):
             and not (options.recursive and options.continue_)
         ):
             raise _IllegalOption  # it is read only with a version, and before the store is (pkg/storage/util.go)
-        if "error" in right[0] or not options.resource_version:
+        if "error" in right[0]:
             return right
         # A cache ignores the limit of a list at version 0.
         limits = {options.limit, 0} if options.resource_version == "0" else {options.limit}
-        if storage.is_exact(options):
+        if storage.is_exact(options) or not options.resource_version:
             at = [options]
         else:
             states = self._states(options.resource_version)
             at = [options._replace(resource_version=str(each), match=VersionMatch.EXACT) for each in states]
-        for each, limit in product(at, limits):
-            found = storage.list_(request.key, each._replace(limit=limit))
-            right.append(_list(storage.run(found, lambda request: self._history.answer(request, 0))))
-        return right
+        return right + [page for each, limit in product(at, limits) for page in self._pages(request.key, each, limit)]
+
+    def _pages(self, key: str, options: ListOptions, limit: int) -> Iterator[Answer]:
+        """The right responses to a list of one state. They differ in the token (pkg/storage/testing/correctness/model.go)."""
+        page = self._list_history(key, options._replace(limit=limit))
+        yield _list(page)
+        if not page.continue_:
+            return
+        if not key.endswith("/"):
+            # The watch cache cuts off the key as the caller gave it, so its token keeps the slash.
+            yield _list(page, token_prefix="/")
+        if page.items == self._list_history(key, options._replace(limit=0)).items:
+            # Only objects that the selector rejects follow. A cache with an index does not visit them.
+            yield _list(page._replace(continue_=""))
+
+    def _list_history(self, key: str, options: ListOptions) -> storage.ObjectList:
+        """List from the store in which nothing is compacted."""
+        return storage.run(storage.list_(key, options), lambda request: self._history.answer(request, 0))
 
     def _states(self, least: str) -> range:
         """The revisions of the states that a read not older than a version may show: none that is compacted."""
@@ -314,8 +329,7 @@ class StorageChecker(ComparingChecker):
 
     def _state(self, key: str, revision: int) -> storage.ObjectList:
         """The object under a key at a revision, or none."""
-        at = ListOptions(resource_version=str(revision), match=VersionMatch.EXACT)
-        return storage.run(storage.list_(key, at), lambda each: self._history.answer(each, 0))
+        return self._list_history(key, ListOptions(resource_version=str(revision), match=VersionMatch.EXACT))
 
     def _watched(self, request: StepRequest, through: int) -> Answer:
         """All events up to a version, of a watch that was open from the beginning."""
@@ -363,11 +377,11 @@ def _flat(value: Object) -> Answer:
     return {name: each for name, each in value.get("metadata", {}).items() if each}
 
 
-def _list(found: storage.ObjectList) -> Answer:
+def _list(found: storage.ObjectList, token_prefix: str = "") -> Answer:
     answer: Answer = {"items": [_flat(each) for each in found.items], "resourceVersion": str(found.resource_version)}
     if found.continue_:
         token = ContinueToken.decode(found.continue_)
-        answer["continue"] = {"key": token.start, "resourceVersion": token.version}
+        answer["continue"] = {"key": token_prefix + token.start, "resourceVersion": token.version}
     if found.remaining is not None:
         answer["remainingItemCount"] = found.remaining
     return {"object": answer}

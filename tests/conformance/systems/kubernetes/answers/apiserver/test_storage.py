@@ -206,3 +206,67 @@ def test_a_match_is_not_read_without_a_version(tmp_path: Path) -> None:
 def test_an_illegal_version_is_rejected(tmp_path: Path, op: str, version: str) -> None:
     step = {"step": "illegal", "request": {"op": op, "key": "/pods/a", "resourceVersion": version}, "answer": {}}
     assert check(tmp_path / "recording", step).verdict is Verdict.VIOLATED
+
+
+def page(version: int, items: list[Answer], token: str = "") -> Answer:
+    """A page of a list with a selector, which has no remainingItemCount."""
+    response = listed(version, items=items)
+    if token:
+        response["object"]["continue"] = {"key": f"{token}\0", "resourceVersion": version}
+    return response
+
+
+A_OLD, A_NEW, B = OLD[0], *NEW
+
+
+@pytest.mark.parametrize(
+    ("options", "right", "wrong"),
+    [
+        (
+            {"labelSelector": "x=1"},
+            [page(4, []), page(5, [A_NEW]), page(6, [A_NEW])],
+            [page(3, []), page(4, [A_NEW]), page(5, []), page(6, NEW), page(6, [A_NEW], "a"), page(7, [A_NEW])],
+        ),
+        (
+            {"labelSelector": "x=1", "limit": 1},  # Only objects that do not match follow the page.
+            [page(4, []), page(5, [A_NEW], "a"), page(5, [A_NEW]), page(6, [A_NEW], "a"), page(6, [A_NEW])],
+            [page(4, [], "b"), page(5, [A_NEW], "b"), page(5, [], "a"), listed(5, 1)],
+        ),
+        (
+            {"labelSelector": "!x", "limit": 1},  # A second object matches at versions 4 and 6.
+            [page(4, [A_OLD], "a"), page(5, [B]), page(6, [B], "b")],
+            [page(4, [A_OLD]), page(4, OLD), page(5, [B], "b"), page(6, [B])],
+        ),
+        (
+            {"fieldSelector": "metadata.name=b", "limit": 1},
+            [page(4, [B]), page(6, [B]), page(6, [B], "b"), page(6, [B], "/b")],
+            [page(3, [B]), page(6, [B], "c"), page(6, [])],
+        ),
+        ({"limit": 2}, [listed(4), listed(5), listed(6, 2)], [listed(3), listed(6), page(6, NEW), page(6, NEW, "b")]),
+    ],
+)
+def test_every_page_that_is_not_older_is_right(tmp_path, options, right, wrong):
+    options = options | {"recursive": True, "resourceVersion": "4", "resourceVersionMatch": "NotOlderThan"}
+    assert check(tmp_path / "x", *(read(each, **options) for each in right)).verdict is Verdict.HOLDS
+    for each in wrong:
+        assert check(tmp_path / "x", read(each, **options)).verdict is Verdict.VIOLATED, each
+
+
+@pytest.mark.parametrize("version", [{}, {"resourceVersion": "6", "resourceVersionMatch": "Exact"}])
+def test_a_page_of_one_state_may_have_the_token_of_the_cache(tmp_path, version):
+    def verdict(key, token):
+        step = read(page(6, [A_NEW], token), "List", key, recursive=True, limit=1, labelSelector="x=1", **version)
+        return check(tmp_path / "x", step).verdict
+
+    assert verdict("/pods", "") is verdict("/pods", "a") is verdict("/pods", "/a") is Verdict.HOLDS
+    assert verdict("/pods/", "/a") is Verdict.VIOLATED
+
+
+def test_the_token_of_the_cache_continues_a_list(tmp_path):
+    options = {"recursive": True, "continue": {"key": "/a\0", "resourceVersion": 5}}
+    assert check(tmp_path / "x", read(listed(5, items=[B]), **options)).verdict is Verdict.HOLDS
+
+
+def test_a_missing_element_is_named(tmp_path):
+    result = check(tmp_path / "x", read(listed(6, items=NEW), recursive=True))
+    assert result.message.endswith('answer.object.items[2]: expected {"name": "c", "resourceVersion": "6"}, got nothing')
