@@ -128,6 +128,20 @@ MOVED = {
     "conformance.systems.apiserver": "conformance.systems.kubernetes.answers.apiserver",
     "conformance.systems.scheduler": "conformance.systems.kubernetes.answers.scheduler",
     "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
+    "conformance.systems.kubernetes.manifests.inputs.reading": "conformance.systems.kubernetes.manifests.reading",
+    "conformance.systems.kubernetes.manifests.inputs.accepted": "conformance.systems.kubernetes.manifests.accepted",
+    "conformance.systems.kubernetes.manifests.inputs.checks": "conformance.systems.kubernetes.manifests.checks",
+    "conformance.systems.kubernetes.manifests.inputs": "conformance.systems.kubernetes.inputs",
+    "conformance.systems.kubernetes.answers.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
+    "conformance.systems.kubernetes.scripted.rules": "conformance.systems.kubernetes.rules",
+    "conformance.systems.kubernetes.scripted.fields": "conformance.systems.kubernetes.objects.fields",
+    "conformance.systems.kubernetes.scripted.history": "conformance.systems.kubernetes.objects.history",
+    "conformance.systems.kubernetes.sentences": "conformance.systems.kubernetes.objects.sentences",
+    "conformance.systems.kubernetes.driver": "conformance.systems.kubernetes.host.driver",
+    "conformance.systems.kubernetes.libraries": "conformance.systems.kubernetes.host.libraries",
+    "conformance.systems.kubernetes.answers.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
+    "conformance.systems.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
+    "conformance.systems.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
     "impl.cluster.control_plane": "impl.control_plane",
     "impl.apiserver.registry.strategy": "impl.apiserver.strategy",
     "impl.apiserver.registry.pod_eviction": "impl.apiserver.actions.eviction",
@@ -182,12 +196,17 @@ def moved_to(name: str) -> str | None:
     inside = ""
     while package == __name__ and old:
         if old in MOVED:
-            # A folder that has moved into a subfolder of its own is still there, and so are its other subfolders.
-            is_there = Path(__path__[0], *old.split("."), *inside.split(".")[1:2], "__init__.py").exists()
-            return None if is_there else f"{package}.{MOVED[old]}{inside}"
+            # A folder that has moved into a subfolder of its own is still there, with other modules.
+            is_moved = not _exists(old + inside) and _exists(MOVED[old] + inside)
+            return f"{package}.{MOVED[old]}{inside}" if is_moved else None
         old, _, last = old.rpartition(".")
         inside = f".{last}{inside}"
     return None
+
+
+def _exists(module: str) -> bool:
+    path = Path(__path__[0], *module.split("."))
+    return (path / "__init__.py").exists() or path.with_suffix(".py").exists()
 
 
 def _add_old_names(module: ModuleType) -> None:

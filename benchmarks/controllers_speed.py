@@ -16,7 +16,7 @@ from itertools import cycle
 from random import Random
 
 from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS, control_plane
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.impl.client.controller import Controller, Watched, Work
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import DEPLOYMENTS, NODES, PODS, create, get

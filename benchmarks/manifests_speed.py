@@ -14,11 +14,12 @@ from collections.abc import Iterator, Sequence
 from random import Random
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import read_inputs
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.systems.kubernetes.manifests import builders as b
 
 NODES, WORKLOADS = 100, 300

@@ -19,6 +19,7 @@ MODELS_MAY_IMPORT = {"z3"}
 
 ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers"}
 ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "cli"}
+SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
 
 def imported_modules(source: str) -> Iterator[str]:
@@ -164,6 +165,8 @@ def test_folders_depend_on_each_other_one_way() -> None:
     folders = dependencies(modules.items())
     assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
     assert not wrong_ways(folders)
+    for folder in SHARED_BY_KUBERNETES:
+        assert {each for each in folders.get(folder, ()) if each.startswith("systems/")} <= SHARED_BY_KUBERNETES, folder
 
 
 @pytest.mark.parametrize(
@@ -186,7 +189,12 @@ def test_wrong_ways_are_found(module: str, source: str, broken: list[str]) -> No
 
 # ---- the modules of a package
 
-WITHOUT_CIRCLES = ("conformance/explore", "impl/apiserver")
+WITHOUT_CIRCLES = (
+    "conformance/explore",
+    "conformance/systems/kubernetes/manifests/incidents",
+    "conformance/systems/kubernetes/model/failover",
+    "impl/apiserver",
+)
 
 
 def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:

@@ -45,7 +45,7 @@ def init(examples: bool) -> int:
         return _write_examples(Path(EXAMPLES.name))
     from kubeproof.conformance.operators.scaffold import PLAN, first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
-    from kubeproof.conformance.systems.kubernetes.manifests.inputs.rendering import rendering_commands
+    from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering_commands
 
     folder = Path()
     if read_project(folder) is not None:

@@ -118,8 +118,8 @@ def manifests(
     """
     from kubeproof.conformance.report.manifests import manifests_lines
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
     from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
-    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import configured
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}

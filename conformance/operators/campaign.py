@@ -25,7 +25,7 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.unfinished import Unfinished, program_digest, stamp_of
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4

@@ -16,7 +16,7 @@ from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import request_of, value_of
 from kubeproof.conformance.operators.states import shown
 from kubeproof.conformance.run.verdict import Verdict, shortened
-from kubeproof.conformance.systems.kubernetes.sentences import listed, of_change, sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, of_change, sentence
 
 EVENTS_MAX = 400
 """A hot loop has thousands."""

@@ -14,7 +14,7 @@ from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import OF_SETUP, ROLLOUT, State, Value, shown
-from kubeproof.conformance.systems.kubernetes.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 
 NAMED = 2
 """An effect names this many objects or fields, and counts the others."""

@@ -14,8 +14,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import unknown_key
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, in_order, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import Document, Origin, read_documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.node.stand_in import Rule

@@ -24,7 +24,7 @@ from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import ENDED_EARLY, judged_as
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import WorkerLost
 
 KIND = "operator"

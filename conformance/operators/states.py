@@ -15,7 +15,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.sentences import named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import named
 from kubeproof.impl.apiserver.strategy import Object
 
 Path = tuple[str, ...]

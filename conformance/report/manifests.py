@@ -9,7 +9,7 @@ from typing import Any, cast
 from kubeproof.conformance.report.results import coloured, printable
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.sentences import counted, listed, numbered
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, numbered
 
 INDENT = " " * 10
 REPORTS_MAX = 2

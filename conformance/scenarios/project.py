@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, 
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import Acceptance
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
 
 FILE = "pyproject.toml"
 OWN_FILE = "kubeproof.toml"
@@ -99,7 +99,7 @@ def _table(value: dict[str, Any] | None) -> Any:
 def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
     """The invariants of manifests and their accepted violations, as the configuration in a folder has them."""
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
-    from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import configured
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
 
     if (project := read_project(folder)) is None:
         return (), []

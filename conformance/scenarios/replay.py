@@ -24,6 +24,7 @@ from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
+from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 
 REPLAY = "replay"
@@ -40,7 +41,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     verdict, broken, message = Verdict.HOLDS, None, ""
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
-        if run.header.system == manifests.SYSTEM:
+        if run.header.system == incidents.SYSTEM:
             details |= manifests.replayed(path, run, limits)
         else:
             with nullcontext() if model is None else imported(model) as own:

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.inputs import admission
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.dumps import controller_of, is_finished, missing_replica_sets
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import BY_RESOURCE
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.replicas import replicas_of, scaled
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.inputs import admission
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of, is_finished, missing_replica_sets
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.registry.daemon_set import TEMPLATE_GENERATION
 from kubeproof.impl.apiserver.strategy import Object

@@ -9,7 +9,7 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from kubeproof.impl.scheduler.configuration import API_VERSION, KIND, Configuration, read
 from kubeproof.impl.scheduler.framework import Plugin
 from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration

@@ -13,11 +13,11 @@ from typing import NamedTuple, cast
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.dumps import controller_of
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.nodes import HOST, ZONE
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import HOST, ZONE
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests

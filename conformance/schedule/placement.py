@@ -18,10 +18,10 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.applying import change_of
 from kubeproof.conformance.schedule.configuration import configured
 from kubeproof.conformance.schedule.installation import Attempt, Installed, install, snapshot_of
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.admission import invalid
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Decoder, Found, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.sentences import listed
+from kubeproof.conformance.systems.kubernetes.inputs.admission import invalid
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,

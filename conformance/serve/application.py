@@ -11,7 +11,7 @@ from kubeproof.conformance.serve.http import Receive, Send, encoded, request_bod
 from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver import impersonation, unimplemented
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response

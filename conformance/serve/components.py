@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
-from kubeproof.conformance.systems.kubernetes.driver import Processes
+from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS

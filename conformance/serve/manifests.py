@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.notes import note
-from kubeproof.conformance.systems.kubernetes.manifests.inputs import files
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs import files
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
 

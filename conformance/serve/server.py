@@ -29,7 +29,7 @@ from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_run
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.process import Start

@@ -18,7 +18,7 @@ from kubeproof.conformance.serve.handler import Clock, Handler, present
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Operator, Point
 from kubeproof.conformance.operators.harness.record import USER, Record, Write
-from kubeproof.conformance.systems.kubernetes.sentences import named
+from kubeproof.conformance.systems.kubernetes.objects.sentences import named
 
 AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
 SENTENCES: dict[FaultKind, str] = {

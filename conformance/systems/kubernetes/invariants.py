@@ -10,7 +10,7 @@ from typing import Any
 
 from kubeproof.conformance.run.names import unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parsed

@@ -12,8 +12,8 @@ from pathlib import Path
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.schedule.applying import change_of
 from kubeproof.conformance.schedule.installation import install
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.impl.scheduler.framework import schedule
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from tests.conformance.schedule.test_dumps import LIMITS, PLAIN, SANDBOX, URGENT, new

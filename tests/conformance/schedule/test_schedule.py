@@ -13,7 +13,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.schedule.table import table
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
 
 GIVEN = sorted((Path(__file__).parents[4] / "shared" / "testdata" / "kubernetes").glob("*/final-*.json.gz"))

@@ -269,6 +269,7 @@ def test_a_server_without_libraries_says_what_it_skips() -> None:
 
 
 def test_libraries_are_imported_on_first_use() -> None:
-    code = "import sys, kubeproof.conformance.systems.kubernetes.libraries, kubeproof.impl.apiserver.alone; print(*sys.modules)"
+    libraries = "kubeproof.conformance.systems.kubernetes.host.libraries"
+    code = f"import sys, {libraries}, kubeproof.impl.apiserver.alone; print(*sys.modules)"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert not {"re2", "cel_expr_python", "kubeproof.impl.apiserver.cel.programs"} & {*modules}

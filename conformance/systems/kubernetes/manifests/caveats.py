@@ -10,9 +10,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
-from kubeproof.conformance.systems.kubernetes.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN
 

@@ -9,16 +9,16 @@ from pathlib import Path
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendered
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.checks import READABLE, checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.accepted import Acceptance
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.checks import READABLE, checked_invariants
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import Inputs, read_inputs
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.rendering import rendered
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.workers.executor import Executor
 

@@ -10,12 +10,13 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Violation
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.narration import Narration
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import RESTLESS, Finding, Path, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope, World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 
 
 class Diverged(Exception):

@@ -13,12 +13,13 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem, Ref
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.search.examination import GLANCE, Examination, examine
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
-from kubeproof.conformance.systems.kubernetes.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 from kubeproof.conformance.workers.executor import Executor, InProcess
 
 THOROUGH = 5_000_000

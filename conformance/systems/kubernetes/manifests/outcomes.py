@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 PodPhase = Literal["pending", "nominated", "starting", "unready", "ready", "terminating", "completed"]
 NodePhase = Literal["ready", "draining", "cordoned", "dead", "unreachable"]

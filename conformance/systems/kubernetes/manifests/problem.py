@@ -4,26 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, NamedTuple
+from typing import Literal
 
-Json = dict[str, Any]
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+
 Scores = Literal["even", "any"]
-
-
-class Ref(NamedTuple):
-    """Names an object. The namespace is empty for the kinds that have none."""
-
-    kind: str
-    namespace: str
-    name: str
-
-    def __str__(self) -> str:
-        return f"{self.kind} {self.name}"
-
-
-def ref_of(value: Json) -> Ref:
-    """The reference to an object."""
-    return Ref(value["kind"], value["metadata"].get("namespace", ""), value["metadata"]["name"])
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref, ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -29,7 +28,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import source_of
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 

@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated
-from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LATELY, Answered, Asked, Programs, Suspended
-from kubeproof.conformance.systems.kubernetes.sentences import Write
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Write
 from kubeproof.impl.apiserver.messages import Response
 
 _ACTORS = {"manager": "controller-manager", API: "the API server", "user": "a user"}

@@ -19,10 +19,10 @@ from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.history import Objects
+from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.conformance.systems.kubernetes.scripted.objects import HOSTNAME
-from kubeproof.conformance.systems.kubernetes.scripted.rules import placement
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.binding import Binding, Point
 from kubeproof.impl.scheduler.cache import CacheState

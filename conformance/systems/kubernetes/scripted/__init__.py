@@ -6,6 +6,5 @@ executed again from its beginning for each choice of faults. The number of fault
 - script: what users do. scripts/ has those that ship.
 - walks: long sequences of actions that are drawn with a seed.
 - execution: runs a script with some faults, and notes where others could have happened.
-- history, rules/: what has happened in an execution, and the properties that are checked on each write.
 - model: the executions as a state space.
 """

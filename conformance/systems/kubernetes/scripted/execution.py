@@ -13,8 +13,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes import sentences
-from kubeproof.conformance.systems.kubernetes.scripted.history import (
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.history import (
     CLOUD,
     CONVERGED,
     FORBIDDEN,

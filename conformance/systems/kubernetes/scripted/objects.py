@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted import fields
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import Objects
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.history import Objects
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, together
 from kubeproof.impl.client.requests import (
     NAMESPACES,
@@ -19,16 +20,13 @@ from kubeproof.impl.client.requests import (
     Resource,
 )
 
-HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
-WEB = {"app": "web"}
+HOSTNAME = "kubernetes.io/hostname"
 DRIVER = "disk.example.com"
 HOLD = {"finalizers": ["example.com/hold"]}
 """Metadata with a finalizer that no controller knows."""
 CLUSTER_ROLES = Resource("/apis/rbac.authorization.k8s.io/v1", "clusterroles")
 LIMIT_RANGES = Resource("/api/v1", "limitranges")
 PRIORITY_CLASSES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
-BYSTANDER = {"annotations": {"example.com/bystander": "yes"}}
-"""Metadata of an object that resembles those of a controller, but that it must leave alone."""
 ACCOUNT = create(SERVICE_ACCOUNTS, "default")
 """Pods need it."""
 

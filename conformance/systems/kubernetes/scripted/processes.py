@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Running, Start
@@ -15,7 +16,7 @@ from kubeproof.impl.node.kubelet import pods_controller
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.bugs import NO_BUGS as NO_SCHEDULER_BUGS
 
-MANAGER, SCHEDULER, KUBELET = "kube-controller-manager", "kube-scheduler", "kubelet/"
+SCHEDULER, KUBELET = "kube-scheduler", "kubelet/"
 
 
 def starts(script: Script, history: History) -> dict[str, Start]:

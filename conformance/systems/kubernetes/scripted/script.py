@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History, Objects, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import DEFAULT, History, Objects, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.messages import Request

@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Write
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Write
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.service_addresses import repair

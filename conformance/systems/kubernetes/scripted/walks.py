@@ -6,9 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, has, has_ended, is_deleted, name, namespace, node_of
-from kubeproof.conformance.systems.kubernetes.scripted.history import DEFAULT, History
-from kubeproof.conformance.systems.kubernetes.scripted.objects import BYSTANDER, remove
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has, has_ended, is_deleted, name, namespace, node_of
+from kubeproof.conformance.systems.kubernetes.objects.history import DEFAULT, History
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER
+from kubeproof.conformance.systems.kubernetes.scripted.objects import remove
 from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Decide, Send, delete, patch, together
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.client.times import timestamp

@@ -10,7 +10,7 @@ from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import shown_body
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.impl.apiserver.access import OPEN, Access, Authorization

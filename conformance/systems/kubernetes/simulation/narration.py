@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.systems.kubernetes import sentences
+from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request, Response
 
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}

@@ -17,9 +17,9 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Hea
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form import normal_form
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
-from kubeproof.conformance.systems.kubernetes.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver.access import Access, Authorization
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options

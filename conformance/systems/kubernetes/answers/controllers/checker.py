@@ -15,7 +15,6 @@ from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described, shown
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import differences, new_cloud
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Cluster, Sent
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names, UnknownUid
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import BINDER
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, ControllersHeader, Object, Step
@@ -28,7 +27,8 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import 
     recorded,
     varying,
 )
-from kubeproof.conformance.systems.kubernetes.driver import Unrest
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster, Sent
+from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle

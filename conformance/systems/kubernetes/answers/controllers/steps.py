@@ -8,7 +8,6 @@ from typing import Any
 
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import set_cloud
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import BEGIN, Cluster
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
     HEALTHY,
@@ -19,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import (
     reported,
 )
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import KINDS_BY_NAME, Object
+from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN, Cluster
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Kind
 from kubeproof.impl.client.conditions import Condition, with_conditions

@@ -8,9 +8,9 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Sent
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Fact
+from kubeproof.conformance.systems.kubernetes.host.cluster import Sent
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 NUMBER = re.compile(r"~\d+$")

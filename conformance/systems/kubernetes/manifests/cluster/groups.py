@@ -11,7 +11,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.daemon_pods import GENERATION_LABEL

@@ -9,7 +9,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, ROLLING, Workload, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.controllers.rollout import HASH

@@ -11,7 +11,7 @@ from typing import Literal, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.client.controller import Work

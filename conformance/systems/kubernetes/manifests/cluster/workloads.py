@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.manifests.events import EARLIER, FAULTS, INSTALLED, Stage, Version
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
 KINDS = (*ROLLING, "ReplicaSet", "Job", "Pod")

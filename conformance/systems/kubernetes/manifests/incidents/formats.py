@@ -10,8 +10,7 @@ from kubeproof.conformance.run.format import Evidence, Judged, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader, run_format
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-
-SYSTEM = "manifests"
+from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 
 
 def replayed(path: str, run: RunReader[Event], limits: Limits) -> dict[str, Any]:

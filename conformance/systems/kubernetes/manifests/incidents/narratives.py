@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Step, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
-from kubeproof.conformance.systems.kubernetes.sentences import controller_of, counted, listed, numbered
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import controller_of, counted, listed, numbered
 
 INSTALL = "install"
 NAMES_SHOWN = 12

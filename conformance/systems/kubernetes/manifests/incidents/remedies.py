@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver import quantities
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.patches.merge import merged

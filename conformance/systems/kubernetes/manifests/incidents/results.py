@@ -17,10 +17,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import explo
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref
-from kubeproof.conformance.systems.kubernetes.sentences import counted, listed
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor, InProcess
 
 KIND = "manifests"

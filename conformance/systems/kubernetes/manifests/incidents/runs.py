@@ -19,12 +19,13 @@ from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.manifests.checks import checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.formats import SYSTEM
+from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.checks import checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, Scores, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem, Scores
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
 SENTENCE = "sentence"

@@ -22,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EV
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Problem, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 from kubeproof.conformance.workers.executor import Executor
 
 SUGGESTIONS_MAX = 2

@@ -16,12 +16,12 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, applicable
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 GLANCE = 100_000
 """The effort of a first search, after which random walks get their turn."""

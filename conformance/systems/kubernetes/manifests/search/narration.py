@@ -17,7 +17,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
     Step,
     Write,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref, ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AWAITED,
     DEAD,
@@ -36,6 +35,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import Named
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 
 POD_PHASES: tuple[PodPhase, ...] = (
     "pending", "nominated", "starting", "unready", "ready", "ready", "terminating", "terminating", "completed",

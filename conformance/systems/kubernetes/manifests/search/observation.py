@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, budget_status_json
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOWHERE, UNREACHABLE, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 OF_WORKLOADS = ("deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")

@@ -9,13 +9,13 @@ from random import Random
 
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from kubeproof.conformance.systems.kubernetes.manifests.properties import Judge
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import first_state
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 Finding = tuple[str, Ref | None]
 """A property, and the object for which it fails."""

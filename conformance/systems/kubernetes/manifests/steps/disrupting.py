@@ -7,7 +7,6 @@ from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED, Stage, Version
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -29,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     in_phase,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 DRAIN, FAULT = "drain", "fault"
 

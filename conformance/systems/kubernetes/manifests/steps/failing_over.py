@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOMINATED, PHASE, Due, Move, Outage, PodChange, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import SCHEDULER, scheduler_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconcile, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation, Operation, Update
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 FAILOVER = Due("failover")
 MANAGER = Ref("Component", "", "kube-controller-manager")

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     NOMINATED,
     NOWHERE,
@@ -22,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import Binding, Outlook, Preemption
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import ref_of
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.scheduler.plugins.volume_matching import allows
 

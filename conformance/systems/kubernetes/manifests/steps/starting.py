@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import view_of
 from kubeproof.conformance.systems.kubernetes.manifests.events import EARLIER, INSTALLED, Version
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     GONE,
@@ -31,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import 
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.daemon_pods import new_pod, target_of
 from kubeproof.impl.controllers.deployment_revisions import create_newest

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, budget_status, eviction, last_write, view_of
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -25,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import CALL, Controllers
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.disruption import DISRUPTION
 

@@ -15,9 +15,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import Version
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOW, Counts, Memo
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE, Templates, for_node
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, collection_of

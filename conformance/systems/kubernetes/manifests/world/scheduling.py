@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Gr
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import bound, provisioned, taken
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, Scores
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Scores
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AWAITED,
     NOMINATED,
@@ -32,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Crowding
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import AS_SEEN, Topology
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.scheduler.framework import Candidate, Decision, NodeInfo, PodInfo, Profile, Snapshot, schedule
 from kubeproof.impl.scheduler.framework.snapshot import Objects
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE

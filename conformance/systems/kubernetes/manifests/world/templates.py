@@ -10,7 +10,6 @@ from hashlib import sha256
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, template_of
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json, ref_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     COMPLETED,
@@ -25,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     TERMINATING,
     UNREADY,
 )
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.client.times import timestamp

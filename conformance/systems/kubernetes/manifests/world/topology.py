@@ -12,7 +12,6 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     CORDONED,
     DEAD,
@@ -23,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Memo,
     State,
 )
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.controllers.node_taints import PREFIX
 from kubeproof.impl.scheduler.framework import ObjectInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME

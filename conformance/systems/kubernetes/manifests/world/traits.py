@@ -10,8 +10,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, Stage
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.controllers.daemon_pods import REQUIRED
 from kubeproof.impl.controllers.node_taints import taints_of

@@ -24,6 +24,7 @@ LATEST, OUTDATED = '"resourceVersion": "2"', '"resourceVersion": "1"'
 """Versions are only compared with the stored one, so there are two."""
 CONTAINERS, OUTAGES = "containers", "outages"
 """Collections that are not stored in etcd: what runs on the nodes, and the nodes whose kubelets reach no API server."""
+OLD, NEW = "app:1", "app:2"
 NOW = START + 3600
 """All stored times are START, so by now every backoff has ended."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
@@ -168,3 +169,8 @@ def _status(kind: str, status: Object, is_owned: bool) -> Object:
         case "Job":
             return only("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
     return only("collisionCount")
+
+
+def image_of(pod: Object) -> str:
+    """Return the image of a pod or a template."""
+    return str(pod["spec"]["containers"][0]["image"])

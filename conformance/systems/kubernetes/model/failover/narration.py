@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import count
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
-from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Items
@@ -26,7 +25,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     Task,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, running_containers
-from kubeproof.conformance.systems.kubernetes.sentences import Write, sentence
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Write, sentence
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 

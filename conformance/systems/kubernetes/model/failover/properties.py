@@ -10,9 +10,9 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.system import Property, Recoverable
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, image_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, image_of, of, running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, of, running_containers
 from kubeproof.impl.client.requests import JOBS, STATEFUL_SETS
 from kubeproof.impl.controllers.pods import has_ended, is_active
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTDATED, TOKEN, Item
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NEW, image_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item, image_of
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_active

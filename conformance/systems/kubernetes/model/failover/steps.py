@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import reductions, 
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, Renaming, shared
+from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OUTAGES, Item, Items, Renaming, image_of, shared
 from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     State,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER, Sync, Syncs, Task, concerned
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, NEW, OWNERS, Workload, image_of, of, template
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, OWNERS, Workload, of, template
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.components import container
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OLD, Item, Items, image_of
 from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, REPLICA_SETS, STATEFUL_SETS, Object, Resource
@@ -20,7 +20,6 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 
 NAME = "web"
-OLD, NEW = "app:1", "app:2"
 
 
 class Owner(NamedTuple):
@@ -102,8 +101,3 @@ def of(items: Iterable[Item], collection: str) -> list[Item]:
 def running_containers(items: Items) -> list[Item]:
     """Return the containers that have not exited."""
     return [each for each in of(items, CONTAINERS) if not each.value["status"]]
-
-
-def image_of(pod: Object) -> str:
-    """Return the image of a pod or a template."""
-    return str(pod["spec"]["containers"][0]["image"])

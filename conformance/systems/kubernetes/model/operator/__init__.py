@@ -8,7 +8,6 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes import sentences
 from kubeproof.conformance.systems.kubernetes.model.api import Api
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
@@ -18,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.operator.requests import USE
 from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds, Rule, properties
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import Turns, is_leading
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Program, Suspended
+from kubeproof.conformance.systems.kubernetes.objects import sentences
 
 __all__ = ["IDLE", "Change", "Operator", "Reconcile", "Request", "Rule", "operator_model"]
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Proposal,
@@ -11,10 +13,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, finalizers, is_deleted, name, namespace
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.cloud import FINALIZER
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.cloud.calls import EnsureLoadBalancer, EnsureLoadBalancerDeleted
 from kubeproof.models import cloud as spec

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -17,11 +19,9 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     unary,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.rules.placement import is_binding
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import has_ended, node_of, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
-from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import is_binding
 from kubeproof.models import conditional_binding as spec
 
 

@@ -10,6 +10,8 @@ from collections.abc import Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -19,12 +21,11 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     unary,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
+from kubeproof.conformance.systems.kubernetes.rules.placement import is_binding
+from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import is_active, node_of, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.processes import MANAGER, SCHEDULER
-from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import is_binding
-from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import control_plane as spec
 

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_healthy, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Objects, Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -15,10 +17,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import is_healthy, name, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Objects, Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.readiness import covered
 from kubeproof.models import disruption as spec
 
 BUDGETS, SERVER = "poddisruptionbudgets", "server"

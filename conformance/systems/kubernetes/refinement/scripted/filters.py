@@ -9,15 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import product
 
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-)
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import (
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     has_ended,
     labels,
@@ -26,8 +18,16 @@ from kubeproof.conformance.systems.kubernetes.scripted.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.history import Objects, Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules import placement
+from kubeproof.conformance.systems.kubernetes.objects.history import Objects, Write
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
+    Abstraction,
+    Elements,
+    Proposal,
+    Tuples,
+    of_scripts,
+)
+from kubeproof.conformance.systems.kubernetes.rules import placement
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import filters as spec
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_active, items, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -13,8 +15,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     unary,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, at, finalizers, has, is_active, items, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
 from kubeproof.models import job as spec
 
 

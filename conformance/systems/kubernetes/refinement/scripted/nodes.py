@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import condition, name
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -17,10 +19,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.nodes import GRACE_S
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import condition, name
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.nodes import GRACE_S
 from kubeproof.models import nodes as spec
 
 

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, controller, has_ended, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -15,10 +17,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import at, controller, has_ended, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import size
 from kubeproof.models import rolling_update as spec
 
 

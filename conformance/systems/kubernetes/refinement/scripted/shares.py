@@ -5,8 +5,8 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, amount, at, name, uid
-from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import request
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, name, uid
+from kubeproof.conformance.systems.kubernetes.rules.placement import request
 
 
 class Share(NamedTuple):

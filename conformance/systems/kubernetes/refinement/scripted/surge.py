@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Proposal,
@@ -15,10 +17,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.replicas import limits, size
 from kubeproof.models import surge as spec
 
 

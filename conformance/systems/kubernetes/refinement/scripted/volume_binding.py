@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -15,10 +17,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, bound_volume, claimant, satisfies
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, at, name, uid
-from kubeproof.conformance.systems.kubernetes.scripted.history import Write
-from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import CLAIMS, VOLUMES, bound_volume, claimant, satisfies
 from kubeproof.models import volume_binding as spec
 
 

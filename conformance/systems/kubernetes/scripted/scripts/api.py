@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.rules import api
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
@@ -17,7 +18,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     report,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import api
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, create, delete, patch, racing, send
 from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, PODS, REPLICA_SETS, RESOURCE_QUOTAS, SERVICES, Resource
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS

@@ -7,11 +7,12 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules import autoscalers
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    WEB,
     container,
     nth_pod,
     pod,
@@ -20,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import autoscalers
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

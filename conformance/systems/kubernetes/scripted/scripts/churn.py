@@ -6,13 +6,14 @@ from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
+from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
+from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
     HOLD,
     HOSTNAME,
     PRIORITY_CLASSES,
-    ZONE,
     claim,
     container,
     node,
@@ -22,8 +23,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     uses,
     volume,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, volumes
-from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

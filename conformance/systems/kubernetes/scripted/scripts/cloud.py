@@ -5,14 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import at
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, at
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.rules import cloud, placement
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.volumes import (
+    claims_are_provisioned,
+    claims_get_their_own_volume,
+    claims_have_their_capacity,
+    data_is_retained,
+    disks_are_changed_safely,
+    disks_suit_their_claim,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    BYSTANDER,
     HOLD,
     HOSTNAME,
-    ZONE,
     claim,
     claim_spec,
     namespace,
@@ -22,16 +30,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     report,
     uses,
     volume,
-)
-from kubeproof.conformance.systems.kubernetes.scripted.rules import cloud, placement
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
-from kubeproof.conformance.systems.kubernetes.scripted.rules.volumes import (
-    claims_are_provisioned,
-    claims_get_their_own_volume,
-    claims_have_their_capacity,
-    data_is_retained,
-    disks_are_changed_safely,
-    disks_suit_their_claim,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,

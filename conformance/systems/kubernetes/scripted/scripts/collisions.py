@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations, pairwise, product
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, WEB, namespace, pod, remove, report
-from kubeproof.conformance.systems.kubernetes.scripted.rules import api
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.rules import api
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, namespace, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import controller, name
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.fields import controller, name
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.rules import replicas
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
-from kubeproof.conformance.systems.kubernetes.scripted.rules import replicas
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,

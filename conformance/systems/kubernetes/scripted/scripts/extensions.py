@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.rules import api, extensions
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.extensions import FAULTS, GROUP, SIZE_FIELDS
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
-    WEB,
     claim,
     namespace,
     node,
@@ -17,8 +19,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     volume,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import api, extensions
-from kubeproof.conformance.systems.kubernetes.scripted.rules.extensions import FAULTS, GROUP, SIZE_FIELDS
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script, Send, create, delete, forbidden, patch, send
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.restrictions import ADMISSION
 from kubeproof.impl.client import requests

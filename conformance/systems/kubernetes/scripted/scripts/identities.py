@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import name
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.fields import name
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.rules import identities, placement
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    BYSTANDER,
     claim_spec,
     new_image,
     node,
@@ -21,8 +22,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import identities, placement
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

@@ -5,13 +5,13 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted import fields
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.rules import jobs
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, workloads_keep_to_their_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Objects
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, BYSTANDER, nth_pod, remove, report, template
-from kubeproof.conformance.systems.kubernetes.scripted.rules import jobs
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT, workloads_keep_to_their_pods
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, nth_pod, remove, report, template
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

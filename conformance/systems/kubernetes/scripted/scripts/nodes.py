@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, ZONE, node, pod, remove, report
-from kubeproof.conformance.systems.kubernetes.scripted.rules import nodes
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules import nodes
+from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from random import Random
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, uid
-from kubeproof.conformance.systems.kubernetes.scripted.fields import name as name_of
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import name as name_of
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.rules import ownership
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    BYSTANDER,
     CLUSTER_ROLES,
     HOLD,
-    WEB,
     claim_spec,
     namespace,
     new_image,
@@ -25,8 +26,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

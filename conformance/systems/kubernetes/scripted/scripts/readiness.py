@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from random import Random
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules import readiness
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    BYSTANDER,
-    WEB,
-    ZONE,
     namespace,
     node,
     owner,
@@ -19,8 +19,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     report,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import readiness
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Converge,
     Delay,

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.systems.kubernetes.rules import placement, replicas
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
-    WEB,
     container,
     node,
     nth_pod,
@@ -17,7 +18,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, replicas
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Converge,
     Script,

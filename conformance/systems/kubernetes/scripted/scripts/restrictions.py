@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.rules import api
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     CLUSTER_ROLES,
     LIMIT_RANGES,
     PRIORITY_CLASSES,
-    WEB,
     claim,
     container,
     node,
     pod,
     report,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import api
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Script,
     Send,

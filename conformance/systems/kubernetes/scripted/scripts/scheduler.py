@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
+from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     DRIVER,
     HOSTNAME,
     PRIORITY_CLASSES,
-    WEB,
-    ZONE,
     claim,
     claim_spec,
     container,
@@ -23,8 +24,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     uses,
     volume,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import placement, volumes
-from kubeproof.conformance.systems.kubernetes.scripted.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Converge,

@@ -5,7 +5,9 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules import ownership, volumes
+from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
@@ -18,8 +20,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     uses,
     volume,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.rules import ownership, volumes
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Converge,
     Delay,

@@ -6,12 +6,18 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.scripted.fields import Object, at, is_deleted, name, node_of, owners
-from kubeproof.conformance.systems.kubernetes.scripted.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, owners
+from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.rules import identities, replicas
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.conduct import (
+    BYSTANDER,
+    CONDUCT,
+    caches_equal_the_store,
+    workloads_keep_to_their_pods,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
-    BYSTANDER,
-    WEB,
     claim_spec,
     namespace,
     new_image,
@@ -22,12 +28,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     scale,
     template,
     workload,
-)
-from kubeproof.conformance.systems.kubernetes.scripted.rules import identities, replicas
-from kubeproof.conformance.systems.kubernetes.scripted.rules.conduct import (
-    CONDUCT,
-    caches_equal_the_store,
-    workloads_keep_to_their_pods,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Converge,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"

@@ -13,10 +13,11 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import Examiner, explore
-from kubeproof.conformance.systems.kubernetes.manifests.inputs.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Invariant, Json, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Invariant, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
 from tests.conformance.systems.kubernetes.manifests import builders as b
 

@@ -7,7 +7,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.process import Running, Start
 from kubeproof.impl.client.requests import Object, create, delete, get, merge

@@ -12,7 +12,7 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Verb, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from tests import commands
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     STUCK_DRAIN,

@@ -1,0 +1,100 @@
+"""Validates and admits manifests as the API server of their cluster would."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from copy import deepcopy
+from random import Random
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
+from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
+from kubeproof.impl.apiserver import storage
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.client import requests
+
+NOW = "2026-01-01T00:00:00Z"
+ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort")
+"""Whether these fields of a Service are valid depends on the address ranges of a cluster, which no manifest tells."""
+
+
+def new_server() -> Alone:
+    """An API server whose clock stands still."""
+    return Alone(lambda: NOW, Random(0), libraries=LIBRARIES)
+
+
+def validate(objects: Iterable[Found]) -> None:
+    """Raise InvalidInput for the first manifest that the API server rejects. What a cluster has saved is valid."""
+    server = new_server()
+    # Admission reads LimitRanges, classes and accounts. Pods and claims come after them.
+    for each in sorted(objects, key=lambda each: each.kind.name in ("Pod", "PersistentVolumeClaim")):
+        if each.is_saved and each.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):
+            store(server, each)
+        elif not each.is_saved:
+            prepare_namespace(server, each.value)
+            response = create(server, each.kind, without_addresses(each.value), is_dry=each.kind.name == "ResourceQuota")
+            if response.code >= 300 and response.code != 409:
+                raise rejection(each, response)
+
+
+def prepare_namespace(server: Alone, value: Object) -> None:
+    """Create the namespace of an object, and the account of its pods. Few inputs have them."""
+    if namespace := value["metadata"].get("namespace"):
+        create(server, BY_RESOURCE["namespaces"], {"metadata": {"name": namespace}})
+    if template := template_of(value):
+        account = template["spec"].get("serviceAccountName") or "default"
+        create(server, BY_RESOURCE["serviceaccounts"], {"metadata": {"name": account, "namespace": namespace}})
+
+
+def create(server: Alone, kind: Kind, value: Object, *, is_dry: bool = False) -> Response:
+    """Send an object to the server."""
+    resource = requests.Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)
+    request = requests.create(resource.path(value["metadata"].get("namespace", "")), value)
+    return server.handle(request._replace(query={"dryRun": "All"} if is_dry else {}))
+
+
+def store(server: Alone, found: Found) -> None:
+    """Write an object to the store as it is. A request would reject its resourceVersion, and reset its status."""
+    given = {name: each for name, each in found.value["metadata"].items() if each and name != "resourceVersion"}
+    metadata = {"uid": "-".join(found.ref), "creationTimestamp": NOW, "generation": 1} | given
+    key = Target(found.kind, metadata.get("namespace", ""), metadata["name"]).key
+    try:
+        with suppress(storage.NotFound):
+            server.run(storage.delete(key))
+        server.run(storage.create(key, found.kind.strategy.stored(deepcopy(found.value | {"metadata": metadata}))))
+    except storage.InvalidKey:
+        raise invalid(found, f"metadata: expected a valid name and namespace, got {key}", "metadata") from None
+
+
+def rejection(found: Found, response: Response) -> InvalidInput:
+    """The error for an object that the server has rejected, at the line of the first field that it names."""
+    causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
+    if response.code != 422 or not causes:
+        return invalid(found, f"the API server rejects it: {response.body['message']}")
+    field, message = causes[0]["field"], causes[0]["message"]
+    return invalid(found, f"{field}: {UNRENDERED if '{{' in message else message}", field)
+
+
+def invalid(found: Found, problem: str, field: str = "") -> InvalidInput:
+    """An error about an object, at the line of a field such as spec.containers[0].name."""
+    if found.origin is None:
+        return InvalidInput(str(found.ref), None, problem)
+    return Manifest(found.value, found.origin).invalid(problem, *keys_of(field, found.value))
+
+
+def without_addresses(value: Object) -> Object:
+    """A Service without the addresses and node ports that it asks for. Other objects stay as they are."""
+    if value["kind"] != "Service":
+        return value
+    spec = {
+        name: each for name, each in value["spec"].items() if name not in ALLOCATED and (name != "clusterIP" or each == "None")
+    }
+    ports = [{name: each for name, each in port.items() if name != "nodePort"} for port in spec.get("ports", ())]
+    return value | {"spec": spec | {"ports": ports}}

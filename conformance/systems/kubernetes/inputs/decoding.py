@@ -1,0 +1,154 @@
+"""Gives manifests the form in which the API server has them, and finds the fields that it would not know."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.inputs import versions
+from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of, unknown_fields
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
+from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, repeated_keys, type_of
+from kubeproof.impl.apiserver.strategy import Kind, Object
+
+HOOK, HOOK_DELETION = "helm.sh/hook", "helm.sh/hook-delete-policy"
+LASTING_HOOKS = {"pre-install", "post-install", "pre-upgrade", "post-upgrade"}
+NOT_RUN = "admissionregistration.k8s.io"
+"""The group of webhooks and admission policies. They may change or reject a pod, and are not run here."""
+WORKLOADS = ("deployments", "statefulsets", "daemonsets", "replicasets", "replicationcontrollers", "jobs", "cronjobs")
+DECISIVE = (
+    *WORKLOADS,
+    *("pods", "controllerrevisions", "horizontalpodautoscalers", "poddisruptionbudgets", "services"),
+    *("nodes", "namespaces", "serviceaccounts", "limitranges", "resourcequotas", "priorityclasses", "runtimeclasses"),
+    *("persistentvolumeclaims", "persistentvolumes", "storageclasses", "volumeattachments"),
+    *("csidrivers", "csinodes", "csistoragecapacities"),
+)
+"""The resources that decide where and when pods run. Others are not even decoded: Secrets in repositories are often encrypted."""
+
+
+class Found(NamedTuple):
+    """An object of a built-in kind, with its defaults. It `is_saved` if it comes from a cluster, and has been admitted there."""
+
+    kind: Kind
+    value: Object
+    origin: Origin | None = None
+    is_saved: bool = False
+
+    @property
+    def ref(self) -> Ref:
+        """Its kind, namespace and name."""
+        return ref_of(self.value)
+
+
+@dataclass(slots=True)
+class Decoder:
+    """Decodes the objects of some `resources`, and keeps account of what it omits."""
+
+    resources: Collection[str] = DECISIVE
+    is_strict: bool = True
+    """Whether an unknown field in a manifest is an error, as it is for `kubectl apply`. In a saved object it never is."""
+    ignored: Counter[str] = field(default_factory=Counter)
+    """Custom resources, webhooks and admission policies, by kind."""
+    hooks: list[Manifest] = field(default_factory=list)
+    remarks: dict[str, str] = field(default_factory=dict)
+    """What was not read as it is written. The key tells remarks of the same sort, of which the first is enough."""
+
+    def decoded(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
+        """The objects that count. Those without a namespace get this one, or that of their chart. Raises InvalidInput."""
+        wanted = []
+        for manifest in manifests:
+            if _is_passing_hook(manifest):
+                self.hooks.append(manifest)
+            elif kind := versions.kind_of(manifest, self.resources):
+                wanted.append((kind, manifest))
+            elif versions.is_custom(manifest) or versions.group_of(manifest) == NOT_RUN:
+                self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
+        of_chart = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced])
+        return [
+            self._decoded(kind, manifest, namespace or (manifest.origin.source and of_chart) or "default", number)
+            for number, (kind, manifest) in enumerate(wanted)
+        ]
+
+    def _decoded(self, kind: Kind, manifest: Manifest, namespace: str, number: int) -> Found:
+        if removed := versions.SAME_MEANING.get((version := manifest.value["apiVersion"], kind.name)):
+            remark = f"{manifest} is read as {kind.api_version}: since Kubernetes {removed} a cluster rejects {version}"
+            self.remarks.setdefault(f"{version} {kind.name}", f"{manifest.origin}: {remark}")
+            manifest = versions.converted(manifest, kind)
+        try:
+            value, problems = decode(manifest.value, kind.api_version, kind.name)
+        except NotDecodable as error:
+            problem = f"{error.path.removeprefix('.')}: {UNRENDERED}" if "{{" in str(error) else str(error)
+            raise manifest.invalid(problem, *keys_of(error.path, manifest.value)) from None
+        metadata = value["metadata"]
+        is_saved = _is_saved(value)
+        if problems:
+            self._check_fields(manifest, type_of(kind.api_version, kind.name), is_saved)
+        if not is_saved:
+            self._note_repeated(manifest)
+        if not metadata.get("name"):
+            if not metadata.get("generateName"):
+                raise manifest.invalid("metadata.name: expected a name, there is none", "metadata")
+            metadata["name"] = f"{metadata['generateName']}{number:05}"
+        if kind.namespaced:
+            metadata.setdefault("namespace", namespace)
+        else:
+            metadata.pop("namespace", None)  # as the API server does; charts often have one
+        metadata.pop("managedFields", None)
+        kind.strategy.default(value)
+        if kind.name == HORIZONTAL_POD_AUTOSCALER.name:  # Both versions are stored as the later one.
+            kind, value = HORIZONTAL_POD_AUTOSCALER, kind.strategy.stored(value)
+        return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
+
+    def _check_fields(self, manifest: Manifest, type_: Type | None, is_saved: bool) -> None:
+        """A cluster may be newer than the reference, so it may have saved other fields."""
+        for each in unknown_fields(manifest.value, type_) if type_ else ():
+            if self.is_strict and not is_saved:
+                raise manifest.invalid(str(each), *each.keys)
+            if each.keys[0] != "status" and (sort := f"{each.types[-1].name}.{each.keys[-1]}") not in self.remarks:
+                self.remarks[sort] = f"{manifest.origin.file}:{manifest.origin.line_of(*each.keys)}: {manifest}: ignored {each}"
+
+    def _note_repeated(self, manifest: Manifest) -> None:
+        for problem in repeated_keys(manifest.origin.text):
+            line, key = re.split(r": key | already", problem.removeprefix("line "))[:2]
+            place = f"{manifest.origin.file}:{manifest.origin.first_line + int(line) - 1}"
+            self.remarks.setdefault(key, f"{place}: {manifest} has the field {key} twice, and the last one counts")
+
+
+def template_of(value: Object) -> Object | None:
+    """The template of the pods of a workload. A pod is its own."""
+    spec = value.get("spec") or {}
+    return value if value["kind"] == "Pod" else (spec["jobTemplate"]["spec"] if "jobTemplate" in spec else spec).get("template")
+
+
+def _is_saved(value: Object) -> bool:
+    """Tools that tidy a dump remove versions and uids, but a pod or a volume keeps its phase."""
+    has_phase = value["kind"] in ("Pod", "PersistentVolume", "PersistentVolumeClaim") and "phase" in value.get("status", {})
+    return has_phase or "resourceVersion" in value["metadata"] or "uid" in value["metadata"]
+
+
+def _metadata(manifest: Manifest, name: str) -> Any:
+    metadata = manifest.value.get("metadata")
+    return metadata.get(name) if isinstance(metadata, dict) else None
+
+
+def _is_passing_hook(manifest: Manifest) -> bool:
+    """Whether an object is a test or a hook of Helm that is not there, or has ended, once the release is installed."""
+    annotations = _metadata(manifest, "annotations")
+    if not isinstance(annotations, dict) or HOOK not in annotations or _metadata(manifest, "uid"):
+        return False
+    is_created = LASTING_HOOKS.intersection(re.split(r"[\s,]+", str(annotations[HOOK])))
+    return not is_created or manifest.value["kind"] in ("Job", "Pod") or "hook-succeeded" in str(annotations.get(HOOK_DELETION))
+
+
+def _namespace_of_chart(manifests: Sequence[Manifest]) -> str | None:
+    """Helm installs objects without a namespace into that of the release, which other templates of the chart often name."""
+    named = Counter(
+        str(_metadata(each, "namespace")) for each in manifests if each.origin.source and _metadata(each, "namespace")
+    )
+    return next((name for name, _ in named.most_common() if name != "kube-system"), None)

@@ -1,0 +1,198 @@
+"""Reads the values in a text in JSON or YAML, each with the line of any of its fields.
+
+YAML is converted to JSON whose keys stay on their lines. A line is looked up in that text when a message needs it.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from bisect import bisect
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import depth_of, read_text
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, documents
+
+PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
+COMMAND = re.compile(
+    rb"^(?:%b)?(?:kubectl|oc|k|helm|kustomize) \S.*$(?=\s*(?:apiVersion:|---|[{[]|No resources|\Z))" % PROMPT
+    + rb"|^(?!#)(?:%b)?(?:kubectl|oc|k) \S.*$|^%b\s*\Z|^```.*$" % (PROMPT, PROMPT)
+    + rb"|^No resources found.*$|^==== START logs for (?s:.*?)(?:==== END logs for .*$|\Z)",
+    re.MULTILINE,
+)
+"""What stands between objects: in a copied text commands, prompts and the fences of Markdown; in `cluster-info dump` logs.
+
+A command behind # may be a comment in the middle of an object, so it counts only if another object follows.
+"""
+SOURCE = re.compile(rb"^# Source: *(\S.*?)\r?$", re.MULTILINE)
+"""`helm template` writes this before each document."""
+JSON = re.compile(rb'\s*(?:\{\s*["}]|\[)')
+TEMPLATE = re.compile(rb"^[^#\n]*\{\{")
+DEPTH_MAX = 200
+TOO_DEEP = "expected objects, got too deeply nested values"
+UNRENDERED = "expected manifests, got a template: give the output of `helm template`"
+_DECODER = json.JSONDecoder()
+_BETWEEN = re.compile(r"[\s,:]*")
+_SPACE = re.compile(r"\s*")
+
+Key = str | int
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """Where a value is written. `source` is the template of a chart that has produced it."""
+
+    file: str
+    first_line: int = 1
+    source: str | None = None
+    text: str = field(default="", repr=False)
+    """The value in JSON, from `first_line` on."""
+
+    @property
+    def line(self) -> int:
+        """The line of its first field."""
+        return self.line_of()
+
+    def line_of(self, *keys: Key) -> int:
+        """The line of a field, or of the innermost one that is there on the way to it."""
+        place, value = _first_key(self.text, 0), 0
+        for key in keys:
+            found = [each for each in _members(self.text, value) if each.key == key]
+            if not found:
+                break
+            place, value = _first_key(self.text, found[-1].start), found[-1].value_start
+        return self.first_line + self.text.count("\n", 0, place)
+
+    def invalid(self, problem: str, *keys: Key) -> InvalidInput:
+        """An error at the line of a field."""
+        source = f" (from {self.source})" if self.source else ""
+        return InvalidInput(self.file, self.line_of(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}{f' ({self.source})' if self.source else ''}"
+
+
+class Document(NamedTuple):
+    """A JSON value and its place."""
+
+    value: Any
+    origin: Origin
+
+    def members(self) -> Iterator[tuple[Key, Document]]:
+        """The elements of a list, or the fields of an object, each as often as it is written."""
+        text, line, counted = self.origin.text, self.origin.first_line, 0
+        for each in _members(text, 0):
+            line, counted = line + text.count("\n", counted, each.value_start), each.value_start
+            yield each.key, Document(each.value, replace(self.origin, first_line=line, text=text[counted : each.end]))
+
+
+class Printed(NamedTuple):
+    """The output of a command, which stands for a file."""
+
+    command: str
+    text: bytes
+
+    def __str__(self) -> str:
+        return self.command
+
+
+def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
+    """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
+    path, text = file if isinstance(file, Printed) else (file, read_text(file, limits))
+    begin, line = 0, 1
+    for command in [*COMMAND.finditer(text), None]:
+        end = command.start() if command else len(text)
+        part = text[begin:end]
+        is_json = JSON.match(part) and b"\n---" not in part and b"\n#" not in part
+        for document in _json_documents(path, line, part) if is_json else _yaml_documents(path, line, part):
+            limits.check()
+            # Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps.
+            if depth_of(document.value) > DEPTH_MAX:
+                raise InvalidInput(path, None, TOO_DEEP)
+            if document.value is not None:
+                yield document
+        following = command.end() if command else end
+        line += text.count(b"\n", begin, following)
+        begin = following
+
+
+def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:
+    """One value after the other, as several commands print them."""
+    try:
+        text = part.decode()
+        start, end, line = 0, 0, first_line
+        while (at := _skip(_SPACE, text, end)) < len(text):
+            start, line = at, line + text.count("\n", start, at)
+            value, end = _DECODER.raw_decode(text, start)
+            yield Document(value, Origin(path, line, None, text[start:end]))
+    except json.JSONDecodeError as error:
+        raise InvalidInput(path, first_line + error.lineno - 1, f"expected JSON: {error.msg}") from None
+    except UnicodeDecodeError as error:
+        raise InvalidInput(path, None, f"expected text in UTF-8 or UTF-16: {error}") from None
+    except ValueError as error:  # a number with too many digits
+        raise InvalidInput(path, line, f"expected JSON: {error}") from None
+    except RecursionError:
+        raise InvalidInput(path, None, TOO_DEEP) from None
+
+
+def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:
+    lines, sources = _sources(first_line, part)
+    line = first_line
+    try:
+        for text in documents(part):
+            origin = Origin(path, line, None, text)
+            last = bisect(lines, origin.line) - 1
+            if last >= 0 and lines[last] >= line:  # An earlier comment belongs to an earlier document.
+                origin = replace(origin, source=sources[last])
+            yield Document(json.loads(text), origin)
+            line += text.count("\n")
+    except NotYaml as error:
+        if template := _template_near(part, error.line):
+            raise InvalidInput(path, first_line + template - 1, UNRENDERED) from None
+        raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {error.problem}") from None
+
+
+def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
+    lines, sources, counted = [], [], 0
+    for found in SOURCE.finditer(part):
+        line, counted = line + part.count(b"\n", counted, found.start()), found.start()
+        lines.append(line)
+        sources.append(found[1].decode(errors="replace"))
+    return lines, sources
+
+
+def _template_near(part: bytes, line: int | None) -> int | None:
+    """The line with {{ that has caused an error. Rendered manifests have such lines, too, in the texts of ConfigMaps."""
+    near = enumerate(part.split(b"\n")[: (line or 0) + 1], 1)
+    return next((number for number, text in near if line and number >= line - 2 and TEMPLATE.match(text)), None)
+
+
+class _Member(NamedTuple):
+    key: Key
+    value: Any
+    start: int
+    value_start: int
+    end: int
+
+
+def _members(text: str, at: int) -> Iterator[_Member]:
+    """The members of the JSON value that starts at a position. A scalar has none."""
+    opening, end, number = text[at : at + 1], at + 1, 0
+    while opening in ("{", "[") and text[start := _skip(_BETWEEN, text, end)] not in "}]":
+        key, end = _DECODER.raw_decode(text, start) if opening == "{" else (number, start)
+        value, end = _DECODER.raw_decode(text, value_start := _skip(_BETWEEN, text, end))
+        yield _Member(key, value, start, value_start, end)
+        number += 1
+
+
+def _first_key(text: str, at: int) -> int:
+    """In converted YAML, the brace of an object is on the line of the key before it."""
+    return _skip(_SPACE, text, at + 1) if text[at : at + 1] == "{" else at
+
+
+def _skip(pattern: re.Pattern[str], text: str, at: int) -> int:
+    return pattern.match(text, at).end()  # type: ignore[union-attr] # it matches everywhere

@@ -1,0 +1,82 @@
+"""Completes the dump of a cluster, which has only the kinds that its user has asked for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.controllers.template_hash import template_hash
+
+HASH, REVISION = "pod-template-hash", "deployment.kubernetes.io/revision"
+
+
+def is_finished(found: Found) -> bool:
+    """Whether an object is a pod that has ended, and takes no capacity any more."""
+    return found.kind.name == "Pod" and found.value.get("status", {}).get("phase") in ("Succeeded", "Failed")
+
+
+def controller_of(value: Object) -> Ref | None:
+    """The object that controls this one."""
+    owner = _controller(value)
+    return Ref(owner["kind"], value["metadata"].get("namespace", ""), owner["name"]) if owner else None
+
+
+def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
+    """The ReplicaSets between the Deployments and the pods of a dump, if it lacks them. Their names tell their Deployment."""
+    by_ref = {each.ref: each for each in objects}
+    pods: dict[Ref, dict[str, list[Object]]] = {}
+    for pod in (each.value for each in objects if each.kind.name == "Pod"):
+        owner, suffix = controller_of(pod), f"-{pod['metadata'].get('labels', {}).get(HASH)}"
+        if owner and owner.kind == "ReplicaSet" and owner not in by_ref and owner.name.endswith(suffix):
+            ref = Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix))
+            pods.setdefault(ref, {}).setdefault(owner.name, []).append(pod)
+    for ref, by_set in pods.items():
+        if deployment := by_ref.get(ref):
+            # In the middle of a rollout, the set whose first pod is the youngest has the template of the Deployment.
+            ordered = sorted(
+                by_set.values(), key=lambda some: min(each["metadata"].get("creationTimestamp", "") for each in some)
+            )
+            current = template_hash(deployment.value["spec"]["template"], None)
+            is_changed = not deployment.is_saved and ordered[-1][0]["metadata"]["labels"][HASH] != current
+            for age, some in enumerate(reversed(ordered), is_changed):
+                yield Found(BY_RESOURCE["replicasets"], _replica_set(deployment.value, some, age), deployment.origin, True)
+
+
+def _controller(value: Object) -> Object | None:
+    return next((each for each in value["metadata"].get("ownerReferences", ()) if each.get("controller")), None)
+
+
+def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:
+    """The set of some pods. An `age` above 0 stands for an earlier template, of which only the hash is known."""
+    metadata, spec, first = deployment["metadata"], deployment["spec"], pods[0]["metadata"]
+    hashed, owner = {HASH: first["labels"][HASH]}, _controller(pods[0]) or {}
+    of_pods = spec["template"]["metadata"] | {"labels": spec["template"]["metadata"].get("labels", {}) | hashed}
+    if age:
+        of_pods["annotations"] = of_pods.get("annotations", {}) | {"kubeproof.io/earlier-template": hashed[HASH]}
+    latest = metadata.get("annotations", {}).get(REVISION, "")
+    revision = max(1, (int(latest) if latest.isdecimal() else 2) - age)
+    replicas = sum("deletionTimestamp" not in each["metadata"] for each in pods)
+    selector = spec.get("selector", {})
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "ReplicaSet",
+        "metadata": {
+            "name": owner["name"],
+            "namespace": metadata["namespace"],
+            "uid": owner["uid"],
+            **{name: first[name] for name in ("creationTimestamp", "resourceVersion") if name in first},
+            "labels": of_pods["labels"],
+            "annotations": {REVISION: str(revision)},
+            "ownerReferences": [owner | {"kind": "Deployment", "name": metadata["name"], "uid": metadata.get("uid", "")}],
+        },
+        "spec": {
+            "replicas": replicas,
+            **{name: spec[name] for name in ("minReadySeconds",) if name in spec},
+            "selector": selector | {"matchLabels": selector.get("matchLabels", {}) | hashed},
+            "template": spec["template"] | {"metadata": of_pods},
+        },
+        "status": {"replicas": replicas},
+    }

@@ -1,0 +1,127 @@
+"""Finds the objects in files and folders: manifests, the output of Helm and kustomize, and what kubectl prints."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Origin, Printed, read_documents
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Object
+
+SUFFIXES = (".yaml", ".yml", ".json")
+CHART = "Chart.yaml"
+KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+IS_CHART = "expected manifests, got a chart: give the output of `helm template`"
+IS_KUSTOMIZATION = "expected manifests, got a kustomization: give the output of `kustomize build`"
+EXPECTED = "Kubernetes objects"
+SHOWN = 60
+"""Characters of a text that a message shows."""
+BY_RESOURCE = {kind.plural: kind for kind in KINDS}
+
+
+class Manifest(NamedTuple):
+    """An object that has a kind, and where it is written."""
+
+    value: Object
+    origin: Origin
+
+    def invalid(self, problem: str, *keys: Key) -> InvalidInput:
+        """An error about this object, at the line of a field."""
+        return self.origin.invalid(f"{self}: {problem}", *keys)
+
+    def __str__(self) -> str:
+        metadata = self.value.get("metadata")
+        name = metadata.get("name") if isinstance(metadata, dict) else None
+        return f"{self.value['kind']} {name}" if name else str(self.value["kind"])
+
+
+def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursive: bool = True) -> Iterator[Manifest]:
+    """The objects in files and folders, also those in lists. Raises InvalidInput."""
+    for path in paths:
+        # Some files of a folder may be empty, as templates that are switched off leave them.
+        documents = (each for file in _files(path, is_recursive) for each in read_documents(file, limits))
+        is_empty = True
+        for document in documents:
+            is_empty = False
+            for manifest in _manifests(document, "", ""):
+                limits.check()
+                yield manifest
+        if is_empty:
+            raise InvalidInput(str(path), None, f"expected {EXPECTED}, got an empty file")
+
+
+def shown(value: Any) -> str:
+    """A value of the input, for a message."""
+    text = "nothing" if value is None else repr(value)
+    return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
+
+
+def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
+    if isinstance(path, Printed) or path == "-" or not os.path.isdir(path):
+        return [path]
+
+    def fail(error: OSError) -> None:
+        raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
+
+    found: list[str] = []
+    for folder, inner, names in os.walk(path, onerror=fail):
+        if CHART in names or any(name in names for name in KUSTOMIZATIONS):
+            raise InvalidInput(folder, None, IS_CHART if CHART in names else IS_KUSTOMIZATION)
+        inner[:] = sorted(name for name in inner if is_recursive and not name.startswith("."))
+        names = [name for name in names if name.lower().removesuffix(".gz").endswith(SUFFIXES) and not name.startswith(".")]
+        found += [str(Path(folder, name)) for name in sorted(names)]
+    if not found:
+        raise InvalidInput(path, None, f"expected a folder with files whose names end in {', '.join(SUFFIXES)}")
+    return found
+
+
+def _manifests(document: Document, kind: str, api_version: str) -> Iterator[Manifest]:
+    """The objects in a value. Those in the lists of an API server lack their kind."""
+    value, origin = document
+    if isinstance(value, list):
+        for _, each in document.members():
+            yield from _manifests(each, kind, api_version)
+        return
+    if not isinstance(value, dict):
+        raise origin.invalid(f"expected {EXPECTED}, got {shown(value)}")
+    fields = _fields(document)
+    named = value.get("kind", kind)
+    if "items" in value and (not named or str(named).endswith("List") or "kind" not in value):
+        if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
+            raise origin.invalid("metadata.continue: expected a whole list, got one page", "metadata", "continue")
+        if value["items"]:
+            yield from _manifests(fields["items"], str(named).removesuffix("List"), str(value.get("apiVersion", api_version)))
+    elif not named and BY_RESOURCE.keys() & value.keys():
+        for resource, each in fields.items():
+            if each.value and (known := BY_RESOURCE.get(str(resource))):
+                yield from _manifests(each, known.name, known.api_version)
+            elif isinstance(each.value, list) or (isinstance(each.value, dict) and "items" in each.value):
+                yield from _manifests(each, str(resource), "")
+    elif value.keys() != {"Pulled", "Digest"}:  # Helm prints these before a chart from a registry.
+        _require_kind(document, named)
+        yield Manifest({"kind": kind, "apiVersion": api_version, **value}, origin)
+
+
+def _fields(document: Document) -> dict[Key, Document]:
+    """Of two objects without --- between them, YAML would keep a mixture, and one would be lost in silence."""
+    found: dict[Key, Document] = {}
+    for name, each in document.members():
+        if name in found and name in ("kind", "metadata", "spec", "items") and each.value != found[name].value:
+            raise document.origin.invalid(f"{name}: expected this field once: is --- missing between two objects?", name)
+        found[name] = each
+    return found
+
+
+def _require_kind(document: Document, kind: Any) -> None:
+    value, origin = document
+    if Path(origin.file).name == CHART:
+        raise InvalidInput(origin.file, None, IS_CHART)
+    if Path(origin.file).name in KUSTOMIZATIONS or str(value.get("apiVersion")).startswith("kustomize.config.k8s.io/"):
+        raise InvalidInput(origin.file, None, IS_KUSTOMIZATION)
+    if not kind or not isinstance(kind, str):
+        raise origin.invalid(f"kind: expected the kind of an object, got {shown(kind or None)}", "kind")

@@ -1,0 +1,79 @@
+"""Finds the built-in kind of a manifest, also under an API version that Kubernetes has removed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from difflib import get_close_matches
+
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, shown
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Kind
+
+SAME_MEANING = {
+    ("apps/v1beta2", "DaemonSet"): "1.16",
+    ("apps/v1beta2", "Deployment"): "1.16",
+    ("apps/v1beta2", "ReplicaSet"): "1.16",
+    ("apps/v1beta2", "StatefulSet"): "1.16",
+    ("autoscaling/v2beta1", "HorizontalPodAutoscaler"): "1.25",
+    ("autoscaling/v2beta2", "HorizontalPodAutoscaler"): "1.26",
+    ("batch/v1beta1", "CronJob"): "1.25",
+    ("node.k8s.io/v1beta1", "RuntimeClass"): "1.25",
+    ("policy/v1beta1", "PodDisruptionBudget"): "1.25",
+    ("scheduling.k8s.io/v1beta1", "PriorityClass"): "1.22",
+    ("storage.k8s.io/v1beta1", "CSIDriver"): "1.22",
+    ("storage.k8s.io/v1beta1", "CSINode"): "1.22",
+    ("storage.k8s.io/v1beta1", "CSIStorageCapacity"): "1.27",
+    ("storage.k8s.io/v1beta1", "StorageClass"): "1.22",
+}
+"""Removed versions that mean what their successors mean, and the release without them (the Deprecated API Migration Guide).
+
+Workloads of extensions/v1beta1 and apps/v1beta1 are not among them: they had other defaults for rollouts.
+"""
+NOT_SERVED = ("ComponentStatus", "PodSecurityPolicy")
+"""Kinds of Kubernetes' own groups that the reference lacks."""
+_BY_VERSION = {(kind.api_version, kind.name): kind for kind in KINDS}
+_BY_NAME = {kind.name: kind for kind in sorted(KINDS, key=lambda kind: kind.version)}
+
+
+def group_of(manifest: Manifest) -> str:
+    """The API group of an object."""
+    return str(manifest.value["apiVersion"]).rpartition("/")[0]
+
+
+def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
+    """The kind of an object, if it is built in and one of these resources. Raises InvalidInput if it is misspelt."""
+    version, name, group = manifest.value["apiVersion"], manifest.value["kind"], group_of(manifest)
+    # The group of a custom resource has a dot, and does not end as those of Kubernetes do.
+    is_built_in = "." not in group or group.endswith(".k8s.io")
+    meant = _BY_NAME.get(name)
+    if meant and is_built_in and meant.plural in resources:
+        if kind := _BY_VERSION.get((str(version), name)) or (meant if (str(version), name) in SAME_MEANING else None):
+            return kind
+        raise manifest.invalid(f"apiVersion: expected {meant.api_version}, got {shown(version or None)}", "apiVersion")
+    if not meant and name not in NOT_SERVED:
+        siblings = [kind.name for kind in KINDS if kind.group == group]
+        if (version and "." not in group) or get_close_matches(name, siblings, cutoff=0.85):
+            hint = similar(name, siblings) or similar(name, _BY_NAME)
+            raise manifest.origin.invalid(f"kind: expected a kind of {version}, got {shown(name)}{hint}", "kind")
+        if not version and (close := get_close_matches(name, _BY_NAME, cutoff=0.85)):
+            raise manifest.origin.invalid(f"kind: got {shown(name)}, did you mean {close[0]}?", "kind")
+    return None
+
+
+def is_custom(manifest: Manifest) -> bool:
+    """Whether an object is of a kind that Kubernetes itself does not have."""
+    group = group_of(manifest)
+    return manifest.value["kind"] not in _BY_NAME or ("." in group and not group.endswith(".k8s.io"))
+
+
+def converted(manifest: Manifest, kind: Kind) -> Manifest:
+    """An object of a removed version, in that of its kind. Raises InvalidInput where the two differ."""
+    version, spec = manifest.value["apiVersion"], manifest.value.get("spec")
+    value = manifest.value | {"apiVersion": kind.api_version}
+    if isinstance(spec, dict) and version == "autoscaling/v2beta1":  # Metrics had another form, and only the limits are read.
+        value["spec"] = {name: each for name, each in spec.items() if name != "metrics"}
+    if isinstance(spec, dict) and version == "policy/v1beta1" and spec.get("selector") == {}:
+        problem = "spec.selector: expected labels: an empty selector selects no pod in policy/v1beta1, and all in policy/v1"
+        raise manifest.invalid(problem, "spec", "selector")
+    return Manifest(value, manifest.origin)

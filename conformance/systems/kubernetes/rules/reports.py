@@ -1,0 +1,150 @@
+"""Rules about what a kubelet reports: it is what happens on its machine, and nothing ends there without a reason."""
+
+from __future__ import annotations
+
+from math import inf
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    condition,
+    has,
+    has_ended,
+    is_deleted,
+    items,
+    name,
+    node_of,
+    seconds,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.history import CONVERGED, History, Write, on
+from kubeproof.conformance.systems.kubernetes.rules.containers import KUBELET, is_overdue, is_sidecar
+from kubeproof.impl.node.containers import Container
+
+
+def _statuses(pod: Object | None) -> dict[str, Object]:
+    found = items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
+    return {status["name"]: status for status in found}
+
+
+def _specs(pod: Object) -> dict[str, Object]:
+    return {spec["name"]: spec for spec in items(pod, "spec", "initContainers") + pod["spec"]["containers"]}
+
+
+def _end(status: Object) -> Object | None:
+    """Return how the latest run of a container has ended, or None if it has not."""
+    end: Object | None = at(status, "lastState" if "waiting" in status["state"] else "state", "terminated")
+    return end
+
+
+def _is_true(status: Object, container: Container, now: float) -> bool:
+    run, end = container.run, _end(status)
+    if run is None or run.ends > now:
+        return ("running" in status["state"]) == bool(run) and status["restartCount"] == container.restarts and not end
+    return end is not None and (end["exitCode"], status["restartCount"]) == (run.exit_code, container.restarts)
+
+
+def _is_reported_truly(pod: Object, history: History) -> bool:
+    containers = {each.name: each for each in history.machines[node_of(pod)].pods[uid(pod)].containers}
+    statuses, main = _statuses(pod), [spec["name"] for spec in pod["spec"]["containers"]]
+    if statuses.keys() != containers.keys() or not all(_is_true(statuses[key], containers[key], history.now) for key in statuses):
+        return False
+    inits = [spec["name"] for spec in items(pod, "spec", "initContainers") if not is_sidecar(spec)]
+    if has(pod, "Initialized") and not all(at(statuses[key], "state", "terminated", "exitCode") == 0 for key in inits):
+        return False
+    if any(status["ready"] and key not in inits and "running" not in status["state"] for key, status in statuses.items()):
+        return False
+    have_started, runs = all(containers[key].run for key in main), any("running" in each["state"] for each in statuses.values())
+    is_over = not runs and all("terminated" in statuses[key]["state"] for key in main)
+    return has_ended(pod) or (not is_over and pod["status"]["phase"] == ("Running" if have_started else "Pending"))
+
+
+@on("pods", CONVERGED)
+def pods_are_reported_truly(write: Write | None, history: History) -> bool | None:
+    """The phase of a pod and the states of its containers are those on its machine, in each report and in the end."""
+    if write is None:
+        pods = history.objects.all("pods")
+    elif write.actor == KUBELET and write.request.path.endswith("/status"):
+        pods = [write.value]
+    else:
+        return None
+    known = [pod for pod in pods if uid(pod) in history.machines[node_of(pod)].pods]
+    return all(_is_reported_truly(pod, history) for pod in known if write or not has_ended(pod))
+
+
+@on("pods")
+def ends_are_final(write: Write, _history: History) -> bool | None:
+    """A container that has ended keeps its exit code and its times until it is restarted."""
+    new = _statuses(write.value)
+    ended = [(old, new[key]) for key, old in _statuses(write.old).items() if _end(old)]
+    return all(now["restartCount"] > old["restartCount"] or _end(now) == _end(old) for old, now in ended) if ended else None
+
+
+def _patience_s(spec: Object) -> float:
+    """Return how long the probes of a container that hangs fail before it may be killed."""
+    probe = spec.get("startupProbe") or spec.get("livenessProbe")
+    return probe.get("initialDelaySeconds", 0) + (probe["failureThreshold"] - 1) * probe["periodSeconds"] if probe else inf
+
+
+@on("pods")
+def containers_end_for_a_reason(write: Write, history: History) -> bool | None:
+    """A container runs until its work is done, unless its pod ends, its image is replaced, or its probes keep failing."""
+    pod, outcomes = write.value, []
+    if write.actor != KUBELET or is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
+        return None
+    before, statuses = _statuses(write.old), _statuses(pod)
+    for key, spec in _specs(pod).items():
+        old, status = before.get(key), statuses[key]
+        end = _end(status) or at(status, "lastState", "terminated")
+        if end and old and "running" in old["state"] and end["startedAt"] == old["state"]["running"]["startedAt"]:
+            how, lasted_s = history.machines[node_of(pod)].behaviours(pod, spec), history.now - seconds(end["startedAt"])
+            is_done = lasted_s >= how.ends_s and end["exitCode"] == how.exit_code
+            is_killed = old["image"] != spec["image"] or (not how.is_alive and lasted_s > _patience_s(spec))
+            outcomes.append(is_done or is_killed or (is_sidecar(spec) and has_ended(pod)))
+    return all(outcomes) if outcomes else None
+
+
+@on("pods")
+def probes_come_first(write: Write, history: History) -> bool | None:
+    """A container counts as started and as ready only when its probes can have succeeded often enough since its last start."""
+    specs, outcomes = _specs(write.value), []
+    for key, status in _statuses(write.value).items():
+        if write.actor == KUBELET and (since := at(status, "state", "running", "startedAt")):
+            how = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
+            startup, readiness = (specs[key].get(probe) for probe in ("startupProbe", "readinessProbe"))
+            start_s = (startup.get("initialDelaySeconds", 0) if how.is_alive else inf) if startup else 0
+            repeats_s = (readiness["successThreshold"] - 1) * readiness["periodSeconds"] if readiness else 0
+            ready_s = max(start_s, how.ready_s, (at(readiness, "initialDelaySeconds") or 0) + repeats_s) if how.is_ready else inf
+            age_s = history.now - seconds(since)
+            outcomes += [age_s >= least_s for field, least_s in (("started", start_s), ("ready", ready_s)) if status[field]]
+    return all(outcomes) if outcomes else None
+
+
+def _shows_its_machine(node: Object, history: History) -> bool:
+    machine = history.machines[name(node)]
+    wanted = {f"{each}Pressure": f"{each}Pressure" in machine.pressures for each in ("Memory", "Disk", "PID")}
+    are_true = all(
+        condition(node, key).get("status") == str(is_so) for key, is_so in (wanted | {"Ready": machine.is_ready}).items()
+    )
+    return are_true and node["status"]["allocatable"] == machine.capacity
+
+
+@on("nodes", "leases", "pods", CONVERGED)
+def heartbeats_are_true(write: Write | None, history: History) -> bool | None:
+    """A node has the conditions and the capacity of its machine. Its Lease has the time of the last renewal, which is at most a
+    quarter of its duration ago. A kubelet that is cut off writes nothing."""
+    if write is None:
+        leases = [history.objects.get("leases", key, "kube-node-lease") for key in history.machines]
+        are_new = all(lease and history.now - _renewal(lease) <= lease["spec"]["leaseDurationSeconds"] / 4 for lease in leases)
+        return are_new and all(_shows_its_machine(node, history) for node in history.objects.all("nodes"))
+    if write.actor != KUBELET:
+        return None
+    if history.machines[node_of(write.value) or name(write.value)].is_cut_off:
+        return False
+    if write.kind == "leases":
+        return abs(_renewal(write.value) - history.now) < 1
+    return write.kind == "pods" or _shows_its_machine(write.value, history)
+
+
+def _renewal(lease: Object) -> float:
+    return seconds(lease["spec"]["renewTime"])
