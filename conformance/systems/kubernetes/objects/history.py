@@ -1,191 +1,151 @@
-"""The history of an execution, as rules read it, and the declaration of rules.
+"""The history of a cluster, as rules read it.
 
 A controller acts on a cache that may be stale. So most rules accept a write that any `recent` state of the store justifies.
-Where a controller must ask the API server first, they accept only the `fresh` states.
+Where a controller must read from the API server first, they accept only the `fresh` states.
 """
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from collections import deque
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, is_deleted, name, namespace, uid
-from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.view import View
-from kubeproof.impl.cloud import Cloud
-from kubeproof.impl.node import Machine
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, uid
+from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, chain_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
-DEFAULT = "default"
-RESPONSE = "response"
-"""Rules about it are checked on the Outcome of each request of the user that is not forbidden."""
-CLOUD, CONVERGED, FORBIDDEN = "cloud", "converged", "forbidden"
-"""What rules are checked on, besides the writes of a kind: a change in the cloud, the state in which nothing is due, and the
-Outcome of a request that must not change anything."""
-WRITE = "write"
-"""Stands for the writes of all kinds."""
-
-
-class Objects:
-    """A state of the store. Kinds are named by their plural."""
-
-    def __init__(self, kinds: Mapping[str, Mapping[tuple[str, str], Object]] = {}) -> None:
-        self._kinds = kinds
-
-    def all(self, kind: str) -> list[Object]:
-        """Return the objects of a kind, in the order of their creation."""
-        return [*self._kinds.get(kind, {}).values()]
-
-    def get(self, kind: str, its_name: str, its_namespace: str = DEFAULT) -> Object | None:
-        """Return the object with a name. The namespace does not matter for kinds that have none."""
-        objects = self._kinds.get(kind, {})
-        return objects.get((its_namespace, its_name)) or objects.get(("", its_name))
-
-    def with_uid(self, kind: str, its_uid: str) -> Object | None:
-        """Return the object with a UID."""
-        return next((value for value in self.all(kind) if uid(value) == its_uid), None)
-
-    def controlled(self, kind: str, owner: str) -> list[Object]:
-        """Return the objects of a kind that the owner with a UID controls."""
-        return [value for value in self.all(kind) if controller(value) == owner]
-
-    def within(self, its_namespace: str) -> list[Object]:
-        """Return the objects of all kinds in a namespace."""
-        return [value for kind in self._kinds for value in self.all(kind) if namespace(value) == its_namespace]
-
-    def without(self, kind: str, values: Sequence[Object]) -> Objects:
-        """Return the state without some objects of a kind."""
-        return Objects({**self._kinds, kind: {key: value for key, value in self._kinds[kind].items() if value not in values}})
-
-    def after(self, write: Write) -> Objects:
-        """Return the state after a write."""
-        objects, key = dict(self._kinds.get(write.kind, {})), (namespace(write.value), name(write.value))
-        if write.new is None:
-            del objects[key]
-        else:
-            objects[key] = write.new
-        return Objects({**self._kinds, write.kind: objects})
-
-
-class Write(NamedTuple):
-    """The change of an object by a request. `old` is None if the object is new, and `new` is None if it is removed.
-
-    `actor` is the name of a controller, of a process that has none, or "user".
-    """
-
-    actor: str
-    kind: str
-    old: Object | None
-    new: Object | None
-    request: Request
-    revision: int = 0
-
-    @property
-    def value(self) -> Object:
-        """The object as it was last."""
-        value = self.new or self.old
-        assert value is not None
-        return value
-
-    @property
-    def creates(self) -> bool:
-        """Whether the object is new."""
-        return self.old is None
-
-    @property
-    def deletes(self) -> bool:
-        """Whether the deletion of the object begins."""
-        return not is_deleted(self.old) and is_deleted(self.new)
-
-    @property
-    def body(self) -> Any:
-        """The body of the request."""
-        return json.loads(self.request.body or "{}")
-
-
-class Outcome(NamedTuple):
-    """A request, with the status code and the body of its response, and whether it has changed the store."""
-
-    request: Request
-    code: int
-    has_written: bool
-    body: Any
+if TYPE_CHECKING:
+    from kubeproof.impl.client.view import View
+    from kubeproof.impl.cloud import Cloud
+    from kubeproof.impl.node import Machine
 
 
 @dataclass(slots=True)
 class History:
-    """The store, the cloud and the machines of an execution.
+    """The writes of a cluster, and those of its other parts that can be observed: cloud, machines and caches.
 
-    `states` has every state of the store, and `writes` the write and the time that led to each but the first.
+    The state with the number N is that after N writes.
     """
 
-    now: float
-    cloud: Cloud
-    machines: dict[str, Machine]
-    states: list[Objects] = field(default_factory=lambda: [Objects()])
-    writes: list[tuple[Write, float]] = field(default_factory=list)
+    now: float = 0.0
+    cloud: Cloud = None  # type: ignore[assignment]  # only rules that need the cloud read it
+    machines: dict[str, Machine] = field(default_factory=dict)
     views: dict[str, View] = field(default_factory=dict)
     """The cache of each controller manager."""
     responses: tuple[Any, ...] = ()
     """The bodies of the responses to the user."""
+    is_cache_behind: bool = False
+    """Whether writes do not reach the watch cache of the API server."""
+    skew_s: float = 0.0
+    """The most by which `now` may differ from the clock of an actor, or from the time at which it decided to write."""
+    count: int = 0
+    """The number of the present state."""
     observed: int = 0
     """The number of the latest state that all caches have had."""
     read: int = 0
     """The number of the state at the actor's first request in its present pass."""
-    is_cache_behind: bool = False
-    """Whether writes do not reach the watch cache of the API server."""
+    store: Store = field(default_factory=Store)
+    _versions: deque[Version] = field(default_factory=deque)
+
+    def add(self, write: Write) -> None:
+        """Note the next write."""
+        self.count += 1
+        self._versions.append(self.store.add(self.count, write))
+
+    def forget_until(self, time: float) -> None:
+        """Assume that all caches have the writes until a time, and forget the states before that."""
+        versions = self._versions
+        while len(versions) > 1 and versions[0].write.time <= time:
+            self.store.forget(versions.popleft())
+        self.observed = self.read = self.count - len(versions)
+
+    def copy(self, **parts: Any) -> History:
+        """Return a history that continues this one independently, with other parts."""
+        other = replace(self, count=0, store=Store(), _versions=deque(), **parts)
+        for write in self.writes:
+            other.add(write)
+        return other
+
+    # ---- states
+
+    def state(self, number: int) -> Objects:
+        """Return the state with a number that is not forgotten."""
+        return Objects({}, self.store, number)
 
     @property
     def objects(self) -> Objects:
         """The present state."""
-        return self.states[-1]
+        return Objects({}, self.store, self.count)
 
     @property
     def before(self) -> Objects:
         """The state before the latest write."""
-        return self.states[-2]
+        return self.state(self.count - 1)
 
     @property
-    def recent(self) -> list[Objects]:
-        """The states that a cache may have."""
-        return self.states[self.observed :]
+    def oldest(self) -> Objects:
+        """The oldest state that a cache may have."""
+        return self.state(self.observed)
 
-    @property
-    def recent_writes(self) -> list[Write]:
-        """The writes that a cache may lack."""
-        return [write for write, _ in self.writes[self.observed :]]
+    def recent(self, *kinds: str) -> Iterator[Objects]:
+        """Yield the states that a cache may have, from the present one back. With `kinds`, only those that differ in these."""
+        yield self.objects
+        yield from self._states_since(self.observed, kinds)
 
-    @property
-    def fresh(self) -> list[Objects]:
-        """The states that the actor of the latest write may have read from the API server."""
-        return self.states[self.read : -1]
+    def fresh(self, *kinds: str) -> Iterator[Objects]:
+        """Yield the states that the actor of the latest write may have read from the API server, the latest first."""
+        yield self.before
+        yield from (state for state in self._states_since(self.read, kinds) if state.number < self.count - 1)
+
+    def _states_since(self, number: int, kinds: tuple[str, ...]) -> Iterator[Objects]:
+        for version in reversed(self._versions):
+            if version.number <= number:
+                return
+            if not kinds or version.write.kind in kinds:
+                yield self.state(version.number - 1)
+
+    # ---- versions and writes
 
     def versions(self, kind: str, its_uid: str) -> list[Object]:
-        """Return the versions of an object that a cache may have."""
-        found = (state.with_uid(kind, its_uid) for state in self.recent)
-        return [*{id(value): value for value in found if value}.values()]
+        """Return the versions of an object that a cache may have, the oldest first."""
+        key = self.store.keys.get((kind, its_uid))
+        if key is None:
+            self.store.require(kind)
+            return []
+        self.store.require_object(kind, key)
+        values = [version.write.new for version in self._cached(self.store.latest[kind][key])]
+        return [value for value in reversed(values) if value and uid(value) == its_uid]
 
-    def add(self, write: Write) -> None:
-        """Note a write."""
-        self.states.append(self.objects.after(write))
-        self.writes.append((write, self.now))
+    def controlled_versions(self, kind: str, owner: str) -> list[Object]:
+        """Return each version that a cache may have of the objects that an owner controls."""
+        values = [version.write.new for version in self._of_dependents(kind, owner)]
+        return [value for value in values if value and controller(value) == owner]
 
+    def recent_writes(self, kind: str, owner: str = "") -> list[Write]:
+        """Return the writes of a kind that a cache may lack, in their order. With an `owner`, only those of its dependents."""
+        if owner:
+            versions = sorted(self._of_dependents(kind, owner), key=lambda version: version.number)
+            writes = [version.write for version in versions if version.number > self.observed]
+            return [write for write in writes if owner in (controller(write.old), controller(write.new))]
+        self.store.require(kind)
+        return [each.write for each in self._versions if each.write.kind == kind and each.number > self.observed]
 
-class Rule(NamedTuple):
-    """A property. `holds` returns None where it does not apply, so that a script which never tests it is noticed."""
+    @property
+    def writes(self) -> list[Write]:
+        """All writes. Only a script keeps them."""
+        if len(self._versions) < self.count:
+            raise Unrecorded("writes")
+        return [version.write for version in self._versions]
 
-    id: str
-    sentence: str
-    kinds: tuple[str, ...]
-    holds: Callable[[Any, History], bool | None]
+    def _of_dependents(self, kind: str, owner: str) -> list[Version]:
+        self.store.require(kind, OF, owner)
+        latest: Mapping[Any, Version] = self.store.latest[kind]
+        return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._cached(latest[key])]
 
-
-def on(*kinds: str) -> Callable[[Callable[[Any, History], bool | None]], Rule]:
-    """Declare a rule that is checked after each write of these kinds, or with the call after each change in the CLOUD."""
-    return lambda holds: Rule(holds.__name__, " ".join((holds.__doc__ or "").split()), kinds, holds)
-
-
-def converged(holds: Callable[[History], bool | None]) -> Rule:
-    """Declare a rule that is checked when the cluster has converged."""
-    return Rule(holds.__name__, " ".join((holds.__doc__ or "").split()), (CONVERGED,), lambda _, history: holds(history))
+    def _cached(self, latest: Version) -> Iterator[Version]:
+        """Yield the versions under a name back to the one that all caches have had."""
+        for version in chain_of(latest):
+            yield version
+            if version.number <= self.observed:
+                return

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, S
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.history import Objects
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.conformance.systems.kubernetes.scripted.objects import HOSTNAME
 from kubeproof.impl.apiserver.quantities import parse

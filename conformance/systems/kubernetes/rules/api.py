@@ -22,17 +22,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     selects,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import (
-    FORBIDDEN,
-    RESPONSE,
-    History,
-    Objects,
-    Outcome,
-    Write,
-    converged,
-    on,
-)
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.extensions import WIDGETS
+from kubeproof.conformance.systems.kubernetes.rules.rule import FORBIDDEN, RESPONSE, Finding, Outcome, converged, on
 
 KINDS = "configmaps", "pods", "replicasets"
 
@@ -44,11 +38,11 @@ def _is_about(write: Write) -> bool:
 
 def _earlier(write: Write, history: History, kind: str) -> list[Write]:
     """Return the writes of a kind that the request of the latest write has made before."""
-    return [other for other, _ in history.writes[history.read : -1] if other.request is write.request and other.kind == kind]
+    return [other for other in history.writes[history.read : -1] if other.request is write.request and other.kind == kind]
 
 
 @on(*KINDS)
-def preconditions_are_kept(write: Write, history: History) -> bool | None:
+def preconditions_are_kept(write: Write, history: History) -> Finding:
     """A request that names a UID or a resource version changes no object that has another."""
     body = write.body
     if write.old is None or not _is_about(write) or not isinstance(body, dict):
@@ -61,7 +55,7 @@ def preconditions_are_kept(write: Write, history: History) -> bool | None:
 
 
 @on(*KINDS)
-def no_update_is_lost(write: Write, _history: History) -> bool | None:
+def no_update_is_lost(write: Write, _history: History) -> Finding:
     """A request that does not replace an object keeps the labels that it does not name, and its UID."""
     replaces = write.request.method == "PUT" and write.request.path.endswith(name(write.value))
     if write.old is None or write.new is None or replaces:
@@ -71,7 +65,7 @@ def no_update_is_lost(write: Write, _history: History) -> bool | None:
 
 
 @on("pods", "replicasets")
-def status_and_spec_are_apart(write: Write, _history: History) -> bool | None:
+def status_and_spec_are_apart(write: Write, _history: History) -> Finding:
     """A write of the status leaves the spec alone, and the generation rises with each change of the spec but a binding."""
     if write.old is None or write.new is None or write.request.path.endswith("/binding"):
         return None
@@ -82,7 +76,7 @@ def status_and_spec_are_apart(write: Write, _history: History) -> bool | None:
 
 
 @on("pods")
-def bound_once(write: Write, _history: History) -> bool | None:
+def bound_once(write: Write, _history: History) -> Finding:
     """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate."""
     if write.old is None or node_of(write.old) == node_of(write.value):
         return None
@@ -90,7 +84,7 @@ def bound_once(write: Write, _history: History) -> bool | None:
 
 
 @on(*KINDS)
-def deletions_wait(write: Write, _history: History) -> bool | None:
+def deletions_wait(write: Write, _history: History) -> Finding:
     """A deletion is never taken back, and an object stays while it has a finalizer or a grace period."""
     if write.old is None or not (is_deleted(write.old) or is_deleted(write.new)):
         return None
@@ -112,7 +106,7 @@ def _grace_s(value: Object) -> int:
 
 
 @on(RESPONSE)
-def accepted_writes_take_effect(outcome: Outcome, history: History) -> bool | None:
+def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
     """When a deletion, an eviction, a binding or a patch of labels succeeds, the object is as it was requested to be."""
     if outcome.code >= 400 or not (found := re.fullmatch(r"/api/v1/namespaces/default/(\w+)/([^/]+)(.*)", outcome.request.path)):
         return None
@@ -125,7 +119,7 @@ def accepted_writes_take_effect(outcome: Outcome, history: History) -> bool | No
 
 
 @on(RESPONSE)
-def reads_are_fresh(outcome: Outcome, history: History) -> bool | None:
+def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     """A read without a version has the latest state. With one, it has a state that is not older, or exactly that one if it
     asks for it. A list has the objects of the version that it names."""
     request, body = outcome.request, outcome.body
@@ -133,14 +127,17 @@ def reads_are_fresh(outcome: Outcome, history: History) -> bool | None:
         return None
 
     def number(revision: int) -> int:
-        return sum(write.revision <= revision for write, _ in history.writes)
+        return sum(write.revision <= revision for write in history.writes)
 
     wanted, (kind, _, its_name) = request.query.get("resourceVersion"), request.path.split("/", 5)[5].partition("/")
-    allowed = history.states[number(int(wanted)) if wanted else -1 :]
+    allowed = range(number(int(wanted)) if wanted else history.count, history.count + 1)
     if its_name:
-        return any(at(state.get(kind, its_name), "metadata", "resourceVersion") == _version(body) for state in allowed)
-    state = history.states[number(int(_version(body)))]
-    is_allowed = state in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]
+        return any(
+            at(state.get(kind, its_name), "metadata", "resourceVersion") == _version(body)
+            for state in map(history.state, allowed)
+        )
+    state = history.state(number(int(_version(body))))
+    is_allowed = state.number in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]
     return is_allowed and sorted(map(_version, body["items"])) == sorted(map(_version, state.all(kind)))
 
 
@@ -149,7 +146,7 @@ def _version(value: Object) -> str:
 
 
 @on("pods", "poddisruptionbudgets")
-def evictions_are_counted(write: Write, history: History) -> bool | None:
+def evictions_are_counted(write: Write, history: History) -> Finding:
     """The eviction of a ready pod first takes a disruption that an up-to-date budget allows, and notes the pod there."""
     if not write.request.path.endswith("/eviction") or write.old is None:
         return None
@@ -174,13 +171,13 @@ def usage(objects: Objects, resource: str) -> Fraction:
 
 
 @on("pods", "configmaps")
-def quotas_are_kept(write: Write, history: History) -> bool | None:
+def quotas_are_kept(write: Write, history: History) -> Finding:
     """No object is created beyond a ResourceQuota."""
     limits = [limit for quota in history.objects.all("resourcequotas") for limit in quota["spec"]["hard"].items()]
     return all(usage(history.objects, resource) <= amount(hard) for resource, hard in limits) if write.creates else None
 
 
-@converged
+@converged()
 def quotas_show_the_usage(history: History) -> bool:
     """The status of a ResourceQuota has what the objects use."""
     quotas = history.objects.all("resourcequotas")
@@ -199,15 +196,17 @@ def addresses_are_unique(_write: Write, history: History) -> bool:
 
 
 @on("pods", "configmaps")
-def namespaces_are_open(write: Write, history: History) -> bool | None:
+def namespaces_are_open(write: Write, history: History) -> Finding:
     """An object is created only in a namespace that existed, and was not being deleted, when the request arrived."""
     return (
-        any(not is_deleted(state.get("namespaces", namespace(write.value))) for state in history.fresh) if write.creates else None
+        any(not is_deleted(state.get("namespaces", namespace(write.value))) for state in history.fresh())
+        if write.creates
+        else None
     )
 
 
 @on("pods")
-def pods_are_admissible(write: Write, history: History) -> bool | None:
+def pods_are_admissible(write: Write, history: History) -> Finding:
     """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist."""
     if not write.creates:
         return None
@@ -234,7 +233,7 @@ def forbidden_requests_fail(outcome: Outcome, _history: History) -> bool:
     *("customresourcedefinitions", WIDGETS, "nodes", "persistentvolumes", "persistentvolumeclaims"),
     *("resourcequotas", "poddisruptionbudgets", "deployments", "statefulsets", "daemonsets", "jobs", "pods"),
 )
-def subresources_keep_to_their_part(write: Write, _history: History) -> bool | None:
+def subresources_keep_to_their_part(write: Write, _history: History) -> Finding:
     """A request to the subresource `status` leaves the spec alone. One to the object leaves the status alone."""
     if write.old is None or write.new is None or write.request.method != "PATCH":
         return None

@@ -6,8 +6,11 @@ from fractions import Fraction
 from math import ceil, floor, inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, has, is_active, labels
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 AUTOSCALER, AUTOSCALERS = "horizontal-pod-autoscaler", "horizontalpodautoscalers"
 WEB = {"app": "web"}
@@ -18,11 +21,11 @@ DOWN_WINDOW_S = 300
 
 
 @on("replicasets")
-def autoscalers_keep_their_range(write: Write, history: History) -> bool | None:
+def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone."""
     if write.actor != AUTOSCALER:
         return None
-    specs = [found["spec"] for state in history.recent for found in state.all(AUTOSCALERS)]
+    specs = [found["spec"] for state in history.recent() for found in state.all(AUTOSCALERS)]
     return size(write.old) > 0 and any(spec["minReplicas"] <= size(write.new) <= spec["maxReplicas"] for spec in specs)
 
 
@@ -75,7 +78,7 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
 
 
 @on("replicasets")
-def autoscalers_follow_the_load(write: Write, history: History) -> bool | None:
+def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
     """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window."""
     if (spec := _decided(write, history)) is None:
         return None
@@ -86,7 +89,7 @@ def autoscalers_follow_the_load(write: Write, history: History) -> bool | None:
         window_s = DOWN_WINDOW_S
     # A load that has ended within the first period of the window may not have been measured there.
     since = history.now - window_s + PERIOD_S
-    ended = [state for state, (_, time) in zip(history.states, history.writes, strict=False) if time > since]
+    ended = [state for state, time in ((history.state(n), w.time) for n, w in enumerate(history.writes)) if time > since]
     needs = [_needed(state, is_down=is_down) for state in (*ended, history.before) if state.all(AUTOSCALERS)]
     if is_down:
         return all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
@@ -96,7 +99,7 @@ def autoscalers_follow_the_load(write: Write, history: History) -> bool | None:
 
 
 @on("replicasets")
-def autoscalers_keep_their_pace(write: Write, history: History) -> bool | None:
+def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
     """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles."""
     if (spec := _decided(write, history)) is None:
         return None
@@ -108,15 +111,15 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> bool | None:
         since = history.now - policy["periodSeconds"]
         first = next(
             size(other.old)
-            for other, time in history.writes
-            if other.actor == AUTOSCALER and other.kind == write.kind and time > since
+            for other in history.writes
+            if other.actor == AUTOSCALER and other.kind == write.kind and other.time > since
         )
         step = policy["value"] if policy["type"] == "Pods" else Fraction(first * policy["value"], 100)
         allowed.append(floor(first - step) <= new <= ceil(first + step))
     return {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]
 
 
-@converged
+@converged()
 def autoscalers_respond(history: History) -> bool:
     """Without windows and policies, a workload follows a load that needs clearly more or fewer pods than it has."""
     objects = history.objects

@@ -19,8 +19,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     taints,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import CLOUD, History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.nodes import OUT_OF_SERVICE
+from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, Finding, converged, on
 from kubeproof.impl.cloud.calls import DeleteRoute, DetachDisk
 from kubeproof.impl.cloud.resources import Disk
 
@@ -35,13 +38,13 @@ FOREIGN_DISK = Disk("taken", "outside")
 
 
 @on(CLOUD, "services")
-def balancers_have_a_service(_cause: object, history: History) -> bool | None:
+def balancers_have_a_service(_cause: object, history: History) -> Finding:
     """While a load balancer exists, its Service has the finalizer that keeps it."""
     services = [balancer.service.partition("/")[2] for balancer in history.cloud.state.resources.balancers]
     return all(FINALIZER in finalizers(history.objects.get("services", service)) for service in services) if services else None
 
 
-@converged
+@converged()
 def services_have_their_balancer(history: History) -> bool:
     """Exactly the Services of type LoadBalancer without a class have one, with all nodes that are not excluded behind it, and its
     address in their status."""
@@ -61,18 +64,18 @@ def services_have_their_balancer(history: History) -> bool:
 
 
 @on(CLOUD)
-def routes_stay(call: object, history: History) -> bool | None:
+def routes_stay(call: object, history: History) -> Finding:
     """A route is deleted only if it is for pods, and its node does not have that range."""
     if not isinstance(call, DeleteRoute):
         return None
-    states = history.states[history.read :]
+    states = map(history.state, range(history.read, history.count + 1))
     return not call.cidr.startswith(FOREIGN) and any(
         call.cidr != at(state.get("nodes", call.node), "spec", "podCIDR") for state in states
     )
 
 
 @on("nodes")
-def available_networks_have_routes(write: Write, history: History) -> bool | None:
+def available_networks_have_routes(write: Write, history: History) -> Finding:
     """A node's network is declared available only when the cloud has its route."""
     if write.actor != "route-controller" or has(write.new, "NetworkUnavailable"):
         return None
@@ -82,7 +85,7 @@ def available_networks_have_routes(write: Write, history: History) -> bool | Non
 
 
 @on("nodes")
-def nodes_with_instances_stay(write: Write, history: History) -> bool | None:
+def nodes_with_instances_stay(write: Write, history: History) -> Finding:
     """The cloud's controller deletes only a node that is initialized, is not ready, and has no instance."""
     if write.actor == "user" or not write.deletes:
         return None
@@ -95,7 +98,7 @@ def nodes_with_instances_stay(write: Write, history: History) -> bool | None:
 
 
 @on("volumeattachments")
-def disks_have_one_node(write: Write, history: History) -> bool | None:
+def disks_have_one_node(write: Write, history: History) -> Finding:
     """A volume for one node has one attachment at a time, which is reported as attached only while the cloud has it so."""
     if write.new is None:
         return None
@@ -108,7 +111,7 @@ def disks_have_one_node(write: Write, history: History) -> bool | None:
 
 
 @on(CLOUD)
-def disks_in_use_stay_attached(call: object, history: History) -> bool | None:
+def disks_in_use_stay_attached(call: object, history: History) -> Finding:
     """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
     gone, or has had six minutes."""
     if not isinstance(call, DetachDisk):
@@ -123,14 +126,17 @@ def disks_in_use_stay_attached(call: object, history: History) -> bool | None:
         return node is None or has(node, "Ready") or OUT_OF_SERVICE in [taint["key"] for taint in items(node, "spec", "taints")]
 
     last_use = max(
-        (time for state, (_, time) in zip(history.states, history.writes, strict=False) if not is_unused(state)), default=0
+        (time for state, time in ((history.state(n), w.time) for n, w in enumerate(history.writes)) if not is_unused(state)),
+        default=0,
     )
-    is_safe = history.now - last_use >= UNMOUNT_S or any(has_unmounted(state.get("nodes", call.node)) for state in history.recent)
-    return is_safe and any(map(is_unused, history.recent))
+    is_safe = history.now - last_use >= UNMOUNT_S or any(
+        has_unmounted(state.get("nodes", call.node)) for state in history.recent()
+    )
+    return is_safe and any(map(is_unused, history.recent()))
 
 
 @on(CLOUD, "volumeattachments")
-def attached_disks_have_an_attachment(_cause: object, history: History) -> bool | None:
+def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
     """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there."""
     places = [
         (found["spec"]["source"]["persistentVolumeName"], found["spec"]["nodeName"])
@@ -140,7 +146,7 @@ def attached_disks_have_an_attachment(_cause: object, history: History) -> bool 
 
 
 @on("nodes")
-def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> bool | None:
+def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Finding:
     """A node loses the taint of new nodes only together with getting the ID and the zone of its instance."""
     if UNINITIALIZED not in taints(write.old, "NoSchedule") or UNINITIALIZED in taints(write.value, "NoSchedule"):
         return None
@@ -148,7 +154,7 @@ def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> boo
     return facts in [(instance.name, instance.provider_id, instance.zone) for instance in history.cloud.state.resources.instances]
 
 
-@converged
+@converged()
 def stopped_instances_have_a_taint(history: History) -> bool:
     """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down."""
     stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
@@ -159,7 +165,7 @@ def stopped_instances_have_a_taint(history: History) -> bool:
     )
 
 
-@converged
+@converged()
 def routes_lead_to_their_nodes(history: History) -> bool:
     """The routes for pods are exactly those to the ranges of the nodes."""
     routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if not route.cidr.startswith(FOREIGN)}

@@ -19,7 +19,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     owners,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import WRITE, History, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, converged, on
 from kubeproof.impl.client import view
 from kubeproof.impl.client.requests import PODS
 
@@ -39,7 +41,7 @@ def _has_list(value: Any) -> bool:
 
 
 @on(WRITE)
-def writes_are_conditional(write: Write, _history: History) -> bool | None:
+def writes_are_conditional(write: Write, _history: History) -> Finding:
     """A controller names the UID of an object that it changes or deletes, so that it spares a namesake. If it replaces the
     object or one of its lists, it names the version, so that it undoes no other write."""
     request = write.request
@@ -61,7 +63,7 @@ def _foreign(value: Object | None) -> set[str]:
 
 
 @on(WRITE)
-def what_is_foreign_stays(write: Write, _history: History) -> bool | None:
+def what_is_foreign_stays(write: Write, _history: History) -> Finding:
     """A controller leaves alone the objects, finalizers, labels, taints and owners that are none of its business."""
     if not _is_of_controller(write):
         return None
@@ -70,7 +72,7 @@ def what_is_foreign_stays(write: Write, _history: History) -> bool | None:
 
 
 @on("pods")
-def workloads_keep_to_their_pods(write: Write, history: History) -> bool | None:
+def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
     """A workload controls the pods that it creates, and waits for them in a foreground deletion. It deletes only pods that
     have had a controller, and leaves them their grace period."""
     if not _is_of_controller(write):
@@ -98,11 +100,11 @@ def _versions(pods: list[Object]) -> list[str]:
     return sorted(pod["metadata"]["resourceVersion"] for pod in pods)
 
 
-@converged
+@converged()
 def caches_equal_the_store(history: History) -> bool:
     """The cache of the controllers has the present version of each pod and no other, and so have its indexes."""
     cache, pods = history.views[MANAGER], history.objects.all("pods")
-    ever = {place for write, _ in history.writes if write.kind == "pods" for place in _places(write.value)}
+    ever = {place for write in history.writes if write.kind == "pods" for place in _places(write.value)}
     return _versions(cache.all(PODS)) == _versions(pods) and all(
         _versions(cache.select(PODS, *place)) == _versions([pod for pod in pods if place in _places(pod)]) for place in ever
     )

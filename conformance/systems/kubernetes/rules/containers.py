@@ -20,8 +20,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import placement
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 KUBELET = "kubelet"
 
@@ -35,7 +38,7 @@ def _running(history: History, pod: Object) -> set[str]:
 
 def _with_containers(history: History) -> list[Object]:
     """Return the last state of each pod of which a container runs, even if the pod is gone."""
-    pods = {uid(write.value): write.value for write, _ in history.writes if write.kind == "pods"}
+    pods = {uid(write.value): write.value for write in history.writes if write.kind == "pods"}
     return [pod for pod in pods.values() if node_of(pod) in history.machines and _running(history, pod)]
 
 
@@ -50,7 +53,7 @@ def is_sidecar(container: Object) -> bool:
 
 
 @on("pods")
-def containers_end_first(write: Write, history: History) -> bool | None:
+def containers_end_first(write: Write, history: History) -> Finding:
     """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod."""
     if write.actor != KUBELET or not (write.request.method == "DELETE" or has_ended(write.value)):
         return None
@@ -58,7 +61,7 @@ def containers_end_first(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def machines_have_capacity(write: Write, history: History) -> bool | None:
+def machines_have_capacity(write: Write, history: History) -> Finding:
     """The pods whose containers run on a machine fit its node's resources, host ports, labels and NoExecute taints."""
     if write.actor != KUBELET or not (node := history.objects.get("nodes", node_of(write.value))):
         return None
@@ -70,7 +73,7 @@ def machines_have_capacity(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def containers_start_in_order(write: Write, history: History) -> bool | None:
+def containers_start_in_order(write: Write, history: History) -> Finding:
     """A container starts only when the init containers before it have succeeded, and the sidecars before it have started."""
     pod = write.value
     if write.actor != KUBELET or not (inits := items(pod, "spec", "initContainers")):
@@ -85,7 +88,7 @@ def containers_start_in_order(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def restarts_follow_the_policy(write: Write, _history: History) -> bool | None:
+def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
     """A container is restarted only as the restartPolicy says. An init container that has succeeded does not run again."""
     pod = write.value
     policy, sidecars = (
@@ -99,7 +102,7 @@ def restarts_follow_the_policy(write: Write, _history: History) -> bool | None:
 
 
 @on("pods")
-def ready_pods_serve(write: Write, history: History) -> bool | None:
+def ready_pods_serve(write: Write, history: History) -> Finding:
     """A pod is reported ready only if its gates are open, and its containers and sidecars run and have passed their probes."""
     pod = write.value
     if write.actor != KUBELET or not has(pod, "Ready"):
@@ -113,7 +116,7 @@ def ready_pods_serve(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def pods_end_for_a_reason(write: Write, history: History) -> bool | None:
+def pods_end_for_a_reason(write: Write, history: History) -> Finding:
     """A pod succeeds only if all its containers have, and fails only if none may be restarted. Its end is final."""
     pod = write.value
     if write.old is not None and has_ended(write.old):
@@ -137,13 +140,13 @@ def is_overdue(pod: Object, now: float) -> bool:
 
 
 @on("pods")
-def pod_addresses_are_unique(write: Write, history: History) -> bool | None:
+def pod_addresses_are_unique(write: Write, history: History) -> Finding:
     """No two pods whose containers run have the same address."""
     addresses = [address for pod in _with_containers(history) if (address := at(pod, "status", "podIP"))]
     return all(one != other for one, other in combinations(addresses, 2)) if write.actor == KUBELET else None
 
 
-@converged
+@converged()
 def no_container_is_left(history: History) -> bool:
     """No container runs for a pod that is deleted, has ended, or has passed its deadline."""
     pods = [history.objects.with_uid("pods", uid(pod)) for pod in _with_containers(history)]

@@ -10,7 +10,9 @@ from base64 import b64encode
 from urllib.parse import urlsplit
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, name
-from kubeproof.conformance.systems.kubernetes.objects.history import RESPONSE, History, Outcome, Write, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import RESPONSE, Finding, Outcome, on
 from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 GROUP = "example.com"
@@ -71,7 +73,7 @@ def _guard(call: Call, its_name: str) -> Result:
 
 
 @on("configmaps")
-def mutations_are_applied(write: Write, _history: History) -> bool | None:
+def mutations_are_applied(write: Write, _history: History) -> Finding:
     """A stored object has the changes of all mutating webhooks and policies. Those that ask to be invoked again have seen the
     changes of later ones."""
     if write.new is None or name(write.new) in FAULTS:
@@ -81,7 +83,7 @@ def mutations_are_applied(write: Write, _history: History) -> bool | None:
 
 
 @on(WIDGETS)
-def objects_are_converted(write: Write, _history: History) -> bool | None:
+def objects_are_converted(write: Write, _history: History) -> Finding:
     """A custom object is stored in the storage version, with what its sender and a webhook have written in any version."""
     if write.new is None or "spec" not in write.body or write.request.path.endswith("/status"):
         return None
@@ -90,7 +92,7 @@ def objects_are_converted(write: Write, _history: History) -> bool | None:
 
 
 @on(RESPONSE)
-def objects_are_served_converted(outcome: Outcome, history: History) -> bool | None:
+def objects_are_served_converted(outcome: Outcome, history: History) -> Finding:
     """A response has each custom object in the version of the request, with the values that are stored."""
     if outcome.code >= 400 or f"/{GROUP}/" not in outcome.request.path:
         return None

@@ -23,7 +23,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 STATEFUL, DAEMONS = "statefulset-controller", "daemon-set-controller"
 CLAIMS, REVISION = "persistentvolumeclaims", "controller-revision-hash"
@@ -63,7 +66,7 @@ def _lasts(claim: Object | None, stateful_sets: list[Object]) -> bool:
 
 
 @on("pods")
-def ordinals_start_in_order(write: Write, history: History) -> bool | None:
+def ordinals_start_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet creates a pod below its replicas, with claims that last, and unless it is Parallel, after available
     predecessors."""
     if write.actor != STATEFUL or not write.creates:
@@ -72,23 +75,25 @@ def ordinals_start_in_order(write: Write, history: History) -> bool | None:
     versions = history.versions("statefulsets", owner)
 
     def was_available(lower: int) -> bool:
-        states = history.fresh if lower == ordinal - 1 else history.recent
+        states = history.fresh() if lower == ordinal - 1 else history.recent()
         return any(is_available(_by_ordinal(state, owner).get(lower), versions[0], history.now) for state in states)
 
-    has_claims = all(any(_lasts(state.get(CLAIMS, claim), versions) for state in history.recent) for claim in claims(write.value))
+    has_claims = all(
+        any(_lasts(state.get(CLAIMS, claim), versions) for state in history.recent()) for claim in claims(write.value)
+    )
     starts = [_wanted(found).start for found in versions if ordinal in _wanted(found)]
     return has_claims and any(not _is_ordered(versions[0]) or all(map(was_available, range(start, ordinal))) for start in starts)
 
 
 @on("pods")
-def ordinals_end_in_order(write: Write, history: History) -> bool | None:
+def ordinals_end_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
     and no more at a time than it may have unavailable."""
     if write.actor != STATEFUL or not write.deletes or has_ended(write.value):
         return None
     owner = controller(write.value)
-    deleted = {uid(other.value) for other in history.recent_writes[:-1] if other.actor == STATEFUL and other.deletes}
-    views = [_by_ordinal(state, owner) for state in history.recent[:-1]]
+    deleted = {uid(other.value) for other in history.recent_writes("pods")[:-1] if other.actor == STATEFUL and other.deletes}
+    views = [_by_ordinal(state, owner) for state in [*history.recent()][1:]]
     # A state from before the controller's own deletions justifies nothing.
     views = [pods for pods in views if not any(uid(pod) in deleted and not is_deleted(pod) for pod in pods.values())]
     versions = history.versions("statefulsets", owner)
@@ -113,7 +118,7 @@ def _may_delete(stateful_set: Object, pods: dict[int, Object], pod: Object, now:
 
 
 @on("pods")
-def ordinals_keep_their_identity(write: Write, history: History) -> bool | None:
+def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
     """The pod of an ordinal has a host name and claims of its own. It has the present template, or below the partition that of
     the current revision."""
     if write.actor != STATEFUL or not write.creates:
@@ -131,32 +136,32 @@ def ordinals_keep_their_identity(write: Write, history: History) -> bool | None:
 
 
 @on("statefulsets")
-def revisions_become_current_at_the_end(write: Write, history: History) -> bool | None:
+def revisions_become_current_at_the_end(write: Write, history: History) -> Finding:
     """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready."""
     old, new = (at(value, "status", "currentRevision") for value in (write.old, write.new))
     if not old or old == new:
         return None
     done = [(new, True)] * write.value["spec"]["replicas"]
-    found = (state.controlled("pods", uid(write.value)) for state in history.recent)
+    found = (state.controlled("pods", uid(write.value)) for state in history.recent())
     return any([(labels(pod)[REVISION], is_healthy(pod)) for pod in pods] == done for pods in found)
 
 
 @on("pods")
-def partitions_keep_their_template(write: Write, history: History) -> bool | None:
+def partitions_keep_their_template(write: Write, history: History) -> Finding:
     """A pod below the partition of a StatefulSet comes back with the template that it had."""
     if write.actor != STATEFUL or not write.creates:
         return None
     partitions = [_rolling(found).get("partition", 0) for found in history.versions("statefulsets", controller(write.value))]
-    former = [other.value for other, _ in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(write.value)]
+    former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(write.value)]
     return image(former[-1]) == image(write.value) if former and _ordinal(write.value) < min(partitions) else None
 
 
 @on(CLAIMS)
-def claims_are_retained(write: Write, history: History) -> bool | None:
+def claims_are_retained(write: Write, history: History) -> Finding:
     """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay."""
     if write.actor != STATEFUL:
         return None
-    sets = [found for state in history.recent for found in state.all("statefulsets")]
+    sets = [found for state in history.recent() for found in state.all("statefulsets")]
     policies = [(found["spec"][POLICY], _ordinal(write.value) not in _wanted(found)) for found in sets]
     allowed = {
         "Pod": any(policy["whenScaled"] == "Delete" and is_surplus for policy, is_surplus in policies),
@@ -166,7 +171,7 @@ def claims_are_retained(write: Write, history: History) -> bool | None:
     return keeps_others and all(allowed[owner["kind"]] for owner in owners(write.new) if owner not in owners(write.old))
 
 
-@converged
+@converged()
 def claims_follow_the_policy(history: History) -> bool:
     """When all pods of a StatefulSet are available, their claims go with no pod, and with the StatefulSet only by policy."""
     for found in history.objects.all("statefulsets"):
@@ -184,7 +189,7 @@ def claims_follow_the_policy(history: History) -> bool:
 
 
 @on("controllerrevisions")
-def used_revisions_stay(write: Write, history: History) -> bool | None:
+def used_revisions_stay(write: Write, history: History) -> Finding:
     """A StatefulSet or a DaemonSet deletes no revision that one of its pods has, or that its status names."""
     if not write.deletes:
         return None
@@ -193,7 +198,7 @@ def used_revisions_stay(write: Write, history: History) -> bool | None:
     is_named = all(name(write.value) in status.values() for status in statuses)
     return not is_named and any(
         all(labels(pod)[REVISION] not in names for pod in state.controlled("pods", controller(write.value)))
-        for state in history.recent
+        for state in history.recent()
     )
 
 
@@ -221,7 +226,7 @@ def _limit(daemon_set: Object, limit: str, nodes: set[str]) -> int:
 
 
 @on("pods")
-def one_daemon_per_node(write: Write, history: History) -> bool | None:
+def one_daemon_per_node(write: Write, history: History) -> Finding:
     """A DaemonSet creates a pod for a node that suits it and has none, not even one that terminates. With maxSurge, so many
     nodes may have a new pod beside an available old one."""
     if write.actor != DAEMONS or not write.creates:
@@ -237,16 +242,16 @@ def one_daemon_per_node(write: Write, history: History) -> bool | None:
         is_within = new.count(target(pod)) == 1 and (target(pod) not in old or len(old & {*new}) <= surge)
         return target(pod) in nodes and (is_within if surge else not beside)
 
-    return any(is_allowed(_suited(state, pod)) for state in history.recent)
+    return any(is_allowed(_suited(state, pod)) for state in history.recent())
 
 
 @on("pods")
-def daemons_stay_available(write: Write, history: History) -> bool | None:
+def daemons_stay_available(write: Write, history: History) -> Finding:
     """A DaemonSet deletes an available pod only if its node no longer suits it, or to update it within maxUnavailable."""
     pod, versions = write.value, history.versions("daemonsets", controller(write.value))
     if write.actor != DAEMONS or not write.deletes or not is_available(write.old, versions[0], history.now):
         return None
-    if not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent):
+    if not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent()):
         return True
     pods, node = [*filter(is_active, history.objects.controlled("pods", controller(pod)))], target(pod)
     served = {target(other) for other in pods if is_available(other, versions[0], history.now)}
@@ -260,11 +265,11 @@ def daemons_stay_available(write: Write, history: History) -> bool | None:
             daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate" and image(pod) != wanted and (is_spare or is_within)
         )
 
-    return any(may_go(found, _suited(state, pod)) for found in versions for state in history.recent)
+    return any(may_go(found, _suited(state, pod)) for found in versions for state in history.recent())
 
 
 @on("pods")
-def new_daemons_stay(write: Write, history: History) -> bool | None:
+def new_daemons_stay(write: Write, history: History) -> Finding:
     """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended or its node no longer suits it."""
     if write.actor != DAEMONS or not write.deletes:
         return None
@@ -273,11 +278,11 @@ def new_daemons_stay(write: Write, history: History) -> bool | None:
     return (
         is_outdated
         or has_ended(pod)
-        or not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent)
+        or not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent())
     )
 
 
-@converged
+@converged()
 def suited_nodes_have_daemons(history: History) -> bool:
     """Each node that suits a DaemonSet has one of its pods."""
     objects = history.objects
@@ -287,7 +292,7 @@ def suited_nodes_have_daemons(history: History) -> bool:
     )
 
 
-@converged
+@converged()
 def daemons_are_where_they_belong(history: History) -> bool:
     """No node has two pods of a DaemonSet, or one that does not select it or does not tolerate its NoExecute taints."""
     pods = [*filter(is_active, history.objects.all("pods"))]

@@ -20,7 +20,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     seconds,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 JOBS, CRON_JOBS = "job-controller", "cronjob-controller"
 INDEX = "batch.kubernetes.io/job-completion-index"
@@ -29,13 +31,13 @@ TRACKING = "batch.kubernetes.io/job-tracking"
 
 def _ever(history: History, job: str) -> list[Object]:
     """Return the last state of each pod that a Job has ever had."""
-    pods = [write.value for write, _ in history.writes if write.kind == "pods" and controller(write.value) == job]
+    pods = [write.value for write in history.writes if write.kind == "pods" and controller(write.value) == job]
     return [*{uid(pod): pod for pod in pods}.values()]
 
 
-def _tracked(writes: list[tuple[Write, float]], job: str) -> list[Object]:
+def _tracked(writes: list[Write], job: str) -> list[Object]:
     """Return the last state in which each pod of a Job had its finalizer. One that was dismissed while it ran does not count."""
-    found = [write for write, _ in writes if write.kind == "pods" and controller(write.value) == job]
+    found = [write for write in writes if write.kind == "pods" and controller(write.value) == job]
     last = {uid(write.value): write.value for write in found if write.creates or TRACKING in finalizers(write.old)}
     return [pod for pod in last.values() if TRACKING in finalizers(pod) or not is_active(pod)]
 
@@ -60,7 +62,7 @@ def _started(write: Write, history: History) -> list[Object]:
 
 
 @on("pods")
-def parallelism_is_kept(write: Write, history: History) -> bool | None:
+def parallelism_is_kept(write: Write, history: History) -> Finding:
     """A Job that is not suspended runs at most `parallelism` pods. With the policy Failed, terminating pods count, too."""
     if not (versions := _started(write, history)):
         return None
@@ -71,7 +73,7 @@ def parallelism_is_kept(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def completions_not_exceeded(write: Write, history: History) -> bool | None:
+def completions_not_exceeded(write: Write, history: History) -> Finding:
     """A Job starts no pod for a completion or an index that another pod works on or has done."""
     if not (versions := _started(write, history)):
         return None
@@ -86,17 +88,17 @@ def completions_not_exceeded(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def backoff_limit_is_kept(write: Write, history: History) -> bool | None:
+def backoff_limit_is_kept(write: Write, history: History) -> Finding:
     """A Job starts no pod after more failures than backoffLimit, or than backoffLimitPerIndex of the same index."""
     if not (versions := _started(write, history)):
         return None
-    spec, failed = versions[0]["spec"], _in_phase(history.recent[0].controlled("pods", uid(versions[0])), "Failed")
+    spec, failed = versions[0]["spec"], _in_phase(history.oldest.controlled("pods", uid(versions[0])), "Failed")
     of_index = [pod for pod in failed if labels(pod).get(INDEX) == labels(write.value).get(INDEX)]
     return bool(len(failed) <= spec["backoffLimit"] and len(of_index) <= spec.get("backoffLimitPerIndex", len(failed)))
 
 
 @on("jobs")
-def jobs_end_as_counted(write: Write, history: History) -> bool | None:
+def jobs_end_as_counted(write: Write, history: History) -> Finding:
     """A Job finishes when no pod runs and each success is counted once. It is complete only with enough successes."""
     job = write.value
     if write.old is None or _is_finished(write.old) or not _is_finished(job):
@@ -152,7 +154,7 @@ def _verdicts(job: Object, pods: list[Object], now: float) -> set[str]:
 
 
 @on("jobs")
-def jobs_end_for_a_reason(write: Write, history: History) -> bool | None:
+def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
     """A Job fails or succeeds only as its limits, its deadline and its policies say."""
     targets = ("FailureTarget", "Failed"), ("SuccessCriteriaMet", "Complete")
     new = {verdict for target, verdict in targets if has(write.new, target) and not has(write.old, target)}
@@ -160,7 +162,7 @@ def jobs_end_for_a_reason(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
+def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
     """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index."""
     if not (versions := _started(write, history)):
         return None
@@ -169,14 +171,14 @@ def decided_jobs_start_nothing(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def running_pods_of_jobs_stay(write: Write, history: History) -> bool | None:
+def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
     """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod."""
     if write.actor != JOBS or not write.deletes:
         return None
     owner = controller(write.value)
     left = sum(map(is_active, history.objects.controlled("pods", owner)))
     # What it has done to running pods is no reason.
-    others = [(other, time) for other, time in history.writes if other.actor != JOBS or not other.old or not is_active(other.old)]
+    others = [other for other in history.writes if other.actor != JOBS or not other.old or not is_active(other.old)]
     pods, is_dismissed = _tracked(others, owner), TRACKING not in finalizers(write.old)
     return any(
         (is_dismissed and (job["spec"]["suspend"] or left >= job["spec"]["parallelism"])) or _verdicts(job, pods, history.now)
@@ -184,7 +186,7 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> bool | None:
     )
 
 
-@converged
+@converged()
 def jobs_count_each_pod_once(history: History) -> bool:
     """A Job has counted each success once. Until its limits decide its end it has counted each failure once, and afterwards it
     runs nothing."""
@@ -207,18 +209,18 @@ def jobs_count_each_pod_once(history: History) -> bool:
     return True
 
 
-@converged
+@converged()
 def jobs_end(history: History) -> bool:
     """Each Job has finished, and has removed its finalizer from all pods."""
     return all(map(_is_finished, history.objects.all("jobs"))) and not any(map(finalizers, history.objects.all("pods")))
 
 
 @on("jobs")
-def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
+def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
     """A Job is deleted no earlier than ttlSecondsAfterFinished after its end."""
     if write.actor != "ttl-after-finished-controller" or not write.deletes:
         return None
-    jobs = [job for state in history.fresh if (job := state.with_uid("jobs", uid(write.value))) and _is_finished(job)]
+    jobs = [job for state in history.fresh() if (job := state.with_uid("jobs", uid(write.value))) and _is_finished(job)]
     ends = [
         (condition(job, "Complete") or condition(job, "Failed"), job["spec"].get("ttlSecondsAfterFinished", inf)) for job in jobs
     ]
@@ -226,7 +228,7 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> bool | None:
 
 
 @on("jobs")
-def schedules_are_kept(write: Write, history: History) -> bool | None:
+def schedules_are_kept(write: Write, history: History) -> Finding:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that."""
     if write.actor != CRON_JOBS or not write.creates:
@@ -234,9 +236,9 @@ def schedules_are_kept(write: Write, history: History) -> bool | None:
     job, versions = write.value, history.versions("cronjobs", controller(write.value))
     late_s = history.now - seconds(job["metadata"]["annotations"]["batch.kubernetes.io/cronjob-scheduled-timestamp"])
     is_due = 0 <= late_s <= versions[0]["spec"].get("startingDeadlineSeconds", inf)
-    times = sum(other.kind == "jobs" and other.creates and name(other.value) == name(job) for other, _ in history.writes)
+    times = sum(other.kind == "jobs" and other.creates and name(other.value) == name(job) for other in history.writes)
     # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
-    statuses = [other.value["status"] for other, _ in history.writes if other.kind == "cronjobs"]
+    statuses = [other.value["status"] for other in history.writes if other.kind == "cronjobs"]
     listed = {active["uid"] for status in statuses for active in items(status, "active")}
     is_alone = all(_is_finished(other) for other in history.objects.all("jobs") if uid(other) in listed)
     specs = [found["spec"] for found in versions if not found["spec"]["suspend"]]
@@ -244,7 +246,7 @@ def schedules_are_kept(write: Write, history: History) -> bool | None:
 
 
 @on("jobs")
-def running_jobs_stay(write: Write, history: History) -> bool | None:
+def running_jobs_stay(write: Write, history: History) -> Finding:
     """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have."""
     if write.actor != CRON_JOBS or not write.deletes:
         return None
@@ -258,7 +260,7 @@ def running_jobs_stay(write: Write, history: History) -> bool | None:
     return bool(len(left) >= specs[-1][limit]) and all(name(job) > name(write.value) for job in left)
 
 
-@converged
+@converged()
 def cron_jobs_know_their_jobs(history: History) -> bool:
     """The status of a CronJob lists exactly those of its Jobs that have not ended."""
     return all(
@@ -268,7 +270,7 @@ def cron_jobs_know_their_jobs(history: History) -> bool:
     )
 
 
-@converged
+@converged()
 def cron_jobs_start_on_time(history: History) -> bool:
     """A CronJob that is due each minute has started the Job of this minute, unless it has an active one."""
     return all(

@@ -24,7 +24,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 NODES = "node-controller"
 GRACE_S, EVICTION_PERIOD_S, QUARANTINE_S = 50, 10, 40
@@ -50,12 +53,12 @@ def _is_tainted(write: Write) -> bool:
 
 def _since(history: History, is_so: Callable[[Objects], bool]) -> float:
     """Return the seconds since something has last become true."""
-    states = zip(history.states, history.states[1:], history.writes, strict=False)
-    return history.now - max((time for before, after, (_, time) in states if is_so(after) and not is_so(before)), default=0)
+    states = [(history.state(n), history.state(n + 1), w.time) for n, w in enumerate(history.writes)]
+    return history.now - max((time for before, after, time in states if is_so(after) and not is_so(before)), default=0)
 
 
 @on("nodes")
-def only_silent_nodes_are_unknown(write: Write, history: History) -> bool | None:
+def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
     """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer."""
     if write.actor != NODES or _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
         return None
@@ -67,18 +70,18 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> bool | None
 
 
 @on("nodes")
-def evictions_are_slow(write: Write, history: History) -> bool | None:
+def evictions_are_slow(write: Write, history: History) -> Finding:
     """Only nodes that are not ready get a NoExecute taint, one in ten seconds, and none while no node is ready."""
     if not _is_tainted(write):
         return None
-    earlier = [time for other, time in history.writes[:-1] if other.kind == "nodes" and _is_tainted(other)]
+    earlier = [other.time for other in history.writes[:-1] if other.kind == "nodes" and _is_tainted(other)]
     is_down = any(_ready(node) != "True" for node in history.versions("nodes", uid(write.value)))
-    has_ready = any(_ready(node) == "True" for state in history.recent for node in state.all("nodes"))
+    has_ready = any(_ready(node) == "True" for state in history.recent() for node in state.all("nodes"))
     return is_down and has_ready and all(history.now - time > EVICTION_PERIOD_S - 1 for time in earlier)
 
 
 @on("nodes")
-def zones_limit_evictions(write: Write, history: History) -> bool | None:
+def zones_limit_evictions(write: Write, history: History) -> Finding:
     """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one."""
     if not _is_tainted(write):
         return None
@@ -88,18 +91,18 @@ def zones_limit_evictions(write: Write, history: History) -> bool | None:
     period_s: float = EVICTION_PERIOD_S
     if 2 < down < len(nodes) and down >= UNHEALTHY * len(nodes):
         period_s = SECONDARY_PERIOD_S if len(nodes) > LARGE else inf
-    earlier = [time for other, time in history.writes[:-1] if _is_tainted(other) and labels(other.value).get(ZONE) == zone]
+    earlier = [other.time for other in history.writes[:-1] if _is_tainted(other) and labels(other.value).get(ZONE) == zone]
     return _ready(write.old) != "True" and period_s < inf and all(history.now - time > period_s - 1 for time in earlier)
 
 
 @on("nodes")
-def foreign_taints_stay(write: Write, _history: History) -> bool | None:
+def foreign_taints_stay(write: Write, _history: History) -> Finding:
     """The node controller removes no taint of a user."""
     foreign = [taint for taint in items(write.old, "spec", "taints") if "kubernetes.io/" not in taint["key"]]
     return all(taint in items(write.new, "spec", "taints") for taint in foreign) if foreign and write.actor == NODES else None
 
 
-@converged
+@converged()
 def taints_follow_readiness(history: History) -> bool:
     """A node has taints exactly if it is not ready, and the pods of an unreachable node are not ready."""
     nodes = history.objects.all("nodes")
@@ -109,19 +112,19 @@ def taints_follow_readiness(history: History) -> bool:
 
 
 @on("pods")
-def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> bool | None:
+def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Finding:
     """The node controller marks a pod as not ready only if its node is not ready."""
     if write.actor != NODES or not has(write.old, "Ready") or has(write.new, "Ready"):
         return None
-    return any(_ready(state.get("nodes", node_of(write.old))) != "True" for state in history.recent)
+    return any(_ready(state.get("nodes", node_of(write.old))) != "True" for state in history.recent())
 
 
 @on("pods")
-def evicted_for_a_taint(write: Write, history: History) -> bool | None:
+def evicted_for_a_taint(write: Write, history: History) -> Finding:
     """A pod is evicted, with its grace period, only for a NoExecute taint of its node that it does not tolerate any longer."""
     if write.actor != NODES or not write.deletes:
         return None
-    is_due = any(_has_outstayed(write.value, state, history) for state in history.fresh)
+    is_due = any(_has_outstayed(write.value, state, history) for state in history.fresh())
     return bool(at(write.new, "metadata", "deletionGracePeriodSeconds")) and is_due
 
 
@@ -132,14 +135,14 @@ def _has_outstayed(pod: Object, objects: Objects, history: History) -> bool:
     return any(tainted_s >= min((one.get("tolerationSeconds", inf) for one in its), default=0) for its in matching)
 
 
-@converged
+@converged()
 def intolerant_pods_are_evicted(history: History) -> bool:
     """No pod stays on a node for longer than it tolerates any of its NoExecute taints."""
     return all(is_deleted(pod) or not _has_outstayed(pod, history.objects, history) for pod in history.objects.all("pods"))
 
 
 @on("pods")
-def ended_pods_are_kept(write: Write, history: History) -> bool | None:
+def ended_pods_are_kept(write: Write, history: History) -> Finding:
     """Of the pods that have terminated on their own, only the oldest beyond the threshold are collected."""
     if write.actor != COLLECTOR or not write.deletes or history.objects.get("nodes", node_of(write.value)) is None:
         return None
@@ -148,29 +151,29 @@ def ended_pods_are_kept(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def only_stranded_pods_are_collected(write: Write, history: History) -> bool | None:
+def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
     """A pod is removed by force only if it has terminated, its node is deleted, or it is terminating without a kubelet."""
     if write.actor != COLLECTOR or write.old is None or has_ended(write.old):
         return None
     node = node_of(write.old)
     if is_deleted(write.old):
-        versions = [state.get("nodes", node) for state in history.recent]
+        versions = [state.get("nodes", node) for state in history.recent()]
         return not node or any(
             _ready(found) != "True" and OUT_OF_SERVICE in [taint["key"] for taint in taints(found, "NoExecute")]
             for found in versions
         )
-    is_gone = any(state.get("nodes", node) is None for state in history.fresh)
+    is_gone = any(state.get("nodes", node) is None for state in history.fresh())
     return bool(node) and is_gone and _since(history, lambda state: state.get("nodes", node) is None) >= QUARANTINE_S
 
 
 @on("nodes")
-def ranges_are_disjoint(write: Write, history: History) -> bool | None:
+def ranges_are_disjoint(write: Write, history: History) -> Finding:
     """No two nodes have overlapping ranges of pod addresses."""
     ranges = [ip_network(cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")]
     return not any(one.overlaps(other) for one, other in combinations(ranges, 2)) if write.actor == NODES else None
 
 
-@converged
+@converged()
 def nodes_get_ranges(history: History) -> bool:
     """Nodes lack a range of pod addresses only if the cluster has none left."""
     nodes = history.objects.all("nodes")
@@ -178,7 +181,7 @@ def nodes_get_ranges(history: History) -> bool:
     return len(ranges) == min(len(nodes), RANGES) and all(found.overlaps(ip_network(PODS_CIDR)) for found in ranges)
 
 
-@converged
+@converged()
 def taints_follow_conditions(history: History) -> bool:
     """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other."""
     problems = {

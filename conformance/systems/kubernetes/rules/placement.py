@@ -26,7 +26,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Rule, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Rule, converged, on
 from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, bound_volume
 
 SCHEDULER = "kube-scheduler"
@@ -197,14 +200,14 @@ FILTERS = (*ABOUT_THE_NODE, capacity_is_kept, ports_are_exclusive, anti_affinity
 
 
 def _rule(allows: Filter) -> Rule:
-    def holds(write: Write, history: History) -> bool | None:
+    def holds(write: Write, history: History) -> Finding:
         if not is_binding(write):
             return None
-        states = history.recent if allows in ABOUT_THE_NODE else [history.objects]
+        states = history.recent() if allows in ABOUT_THE_NODE else [history.objects]
         nodes = [(state.get("nodes", node_of(write.value)), state) for state in states]
         return any(node is not None and allows(write.value, node, state) for node, state in nodes)
 
-    return Rule(allows.__name__, allows.__doc__ or "", ("pods",), holds)
+    return on("pods")(holds)._replace(id=allows.__name__, sentence=allows.__doc__ or "")
 
 
 def bindings(*filters: Filter) -> list[Rule]:
@@ -215,8 +218,8 @@ def bindings(*filters: Filter) -> list[Rule]:
 def without_lag(rule: Rule) -> Rule:
     """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
 
-    def holds(cause: object, history: History) -> bool | None:
-        last = next(number for number in range(len(history.writes), 0, -1) if history.writes[number - 1][0].actor == "user")
+    def holds(cause: object, history: History) -> Finding:
+        last = max(number for number, write in enumerate(history.writes, 1) if write.actor == "user")
         return rule.holds(cause, replace(history, observed=last))
 
     return rule._replace(holds=holds)
@@ -227,24 +230,24 @@ def _is_ours(pod: Object) -> bool:
 
 
 @on("pods")
-def only_own_pods_are_bound(write: Write, _history: History) -> bool | None:
+def only_own_pods_are_bound(write: Write, _history: History) -> Finding:
     """The scheduler binds only pods that name it, and have no scheduling gate."""
     return _is_ours(write.value) if is_binding(write) else None
 
 
 @on("pods")
-def nominations_are_respected(write: Write, history: History) -> bool | None:
+def nominations_are_respected(write: Write, history: History) -> Finding:
     """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it."""
     pod, objects = write.value, history.objects
     if not is_binding(write) or not (node := objects.get("nodes", node_of(pod))):
         return None
     for other in objects.all("pods"):
         if at(other, "status", "nominatedNodeName") == name(node) and other["spec"]["priority"] >= pod["spec"]["priority"]:
-            objects = objects.after(write._replace(new=other | {"spec": other["spec"] | {"nodeName": name(node)}}))
+            objects = objects.with_("pods", [other | {"spec": other["spec"] | {"nodeName": name(node)}}])
     return capacity_is_kept(pod, node, objects) and anti_affinity_is_kept(pod, node, objects)
 
 
-@converged
+@converged()
 def pods_that_fit_are_bound(history: History) -> bool:
     """No pod is pending while a node passes all filters for it."""
     objects = history.objects
@@ -253,13 +256,13 @@ def pods_that_fit_are_bound(history: History) -> bool:
 
 
 @on("pods")
-def victims_make_way(write: Write, history: History) -> bool | None:
+def victims_make_way(write: Write, history: History) -> Finding:
     """A pod is preempted only for a pending pod of higher priority that may preempt, and that fits without the pods of lower
     priority on that node, but not without those alone that were preempted before."""
     if write.actor != SCHEDULER or not write.deletes:
         return None
     victim = write.value
-    for state in history.recent:
+    for state in history.recent():
         node = state.get("nodes", node_of(victim))
         pending = [pod for pod in state.all("pods") if not node_of(pod) and is_active(pod)]
         pending = [pod for pod in pending if pod["spec"]["preemptionPolicy"] != "Never"]

@@ -17,7 +17,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     selects,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 
 def covered(objects: Objects, budget: Object) -> list[Object]:
@@ -45,22 +48,26 @@ def needed(objects: Objects, budget: Object) -> float:
 
 
 @on("pods")
-def budgets_are_kept(write: Write, history: History) -> bool | None:
+def budgets_are_kept(write: Write, history: History) -> Finding:
     """An eviction leaves as many healthy pods as the disruption budget needs, but for those that have just failed."""
     if not write.request.path.endswith("/eviction") or not write.deletes or not is_healthy(write.old):
         return None
-    evicted = {uid(other.value) for other in history.recent_writes if other.request.path.endswith("/eviction") and other.deletes}
-    for state in history.fresh:
+    evicted = {
+        uid(other.value) for other in history.recent_writes("pods") if other.request.path.endswith("/eviction") and other.deletes
+    }
+    for state in history.fresh():
         budgets = [
             budget for budget in state.all("poddisruptionbudgets") if selects(budget["spec"]["selector"], labels(write.old))
         ]
-        healthy = [{uid(pod) for old in history.recent for pod in covered(old, budget) if is_healthy(pod)} for budget in budgets]
+        healthy = [
+            {uid(pod) for old in history.recent() for pod in covered(old, budget) if is_healthy(pod)} for budget in budgets
+        ]
         if all(len(pods - evicted) >= needed(state, budget) for pods, budget in zip(healthy, budgets, strict=True)):
             return True
     return False
 
 
-@converged
+@converged()
 def budgets_show_the_allowance(history: History) -> bool:
     """A disruption budget allows as many disruptions as it has healthy pods beyond those that it needs."""
     objects = history.objects
@@ -70,7 +77,7 @@ def budgets_show_the_allowance(history: History) -> bool:
     )
 
 
-@converged
+@converged()
 def endpoints_are_ready_pods(history: History) -> bool:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready."""
     objects = history.objects

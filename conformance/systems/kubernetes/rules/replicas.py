@@ -18,7 +18,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     selects,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 
 SETS = {"replicaset-controller": "replicasets", "replication-controller": "replicationcontrollers"}
 """The kind that each controller reconciles."""
@@ -29,7 +32,7 @@ def _wanted(write: Write, history: History) -> list[int]:
 
 
 @on("pods")
-def replicas_not_exceeded(write: Write, history: History) -> bool | None:
+def replicas_not_exceeded(write: Write, history: History) -> Finding:
     """A ReplicaSet creates a pod only if it has fewer than its replicas."""
     if write.actor not in SETS or not write.creates:
         return None
@@ -37,17 +40,17 @@ def replicas_not_exceeded(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def only_surplus_is_deleted(write: Write, history: History) -> bool | None:
+def only_surplus_is_deleted(write: Write, history: History) -> Finding:
     """A ReplicaSet deletes only pods that it controls, and no more than it has too many."""
     if write.actor not in SETS or not write.deletes:
         return None
     owner, wanted = controller(write.value), _wanted(write, history)
-    observed = {uid(pod) for state in history.recent for pod in state.controlled("pods", owner) if is_active(pod)}
-    deleted = {uid(other.value) for other in history.recent_writes if other.actor == write.actor and other.deletes}
+    observed = {uid(pod) for state in history.recent() for pod in state.controlled("pods", owner) if is_active(pod)}
+    deleted = {uid(other.value) for other in history.recent_writes("pods") if other.actor == write.actor and other.deletes}
     return bool(wanted) and len(observed - deleted) >= min(wanted)
 
 
-@converged
+@converged()
 def replicas_are_reached(history: History) -> bool:
     """Each ReplicaSet has as many active pods as replicas, and its status counts those that are ready."""
     for found in (value for kind in SETS.values() for value in history.objects.all(kind) if not is_deleted(value)):
@@ -58,11 +61,11 @@ def replicas_are_reached(history: History) -> bool:
 
 
 @on("pods")
-def only_orphans_are_adopted(write: Write, history: History) -> bool | None:
+def only_orphans_are_adopted(write: Write, history: History) -> Finding:
     """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches."""
     if write.actor not in SETS or write.old is None or controller(write.new) in ("", controller(write.old)):
         return None
-    found = [state.with_uid(SETS[write.actor], controller(write.new)) for state in history.fresh]
+    found = [state.with_uid(SETS[write.actor], controller(write.new)) for state in history.fresh()]
     selectors = [owner["spec"]["selector"] for owner in found if owner and not is_deleted(owner)]
     matches = any(selects(selector, labels(pod)) for selector in selectors for pod in history.versions("pods", uid(write.old)))
     return matches and not controller(write.old) and sum(bool(owner.get("controller")) for owner in owners(write.new)) == 1
@@ -95,7 +98,7 @@ def _deployment(pod: Object, history: History) -> str:
 
 
 @on("replicasets")
-def surge_is_kept(write: Write, history: History) -> bool | None:
+def surge_is_kept(write: Write, history: History) -> Finding:
     """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together."""
     if write.actor != "deployment-controller" or size(write.new) <= size(write.old):
         return None
@@ -105,7 +108,7 @@ def surge_is_kept(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def enough_stay_available(write: Write, history: History) -> bool | None:
+def enough_stay_available(write: Write, history: History) -> Finding:
     """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available."""
     if write.actor not in SETS or not write.deletes or not is_healthy(write.old):
         return None
@@ -116,14 +119,14 @@ def enough_stay_available(write: Write, history: History) -> bool | None:
 
 
 @on("replicasets")
-def old_pods_go_when_spare(write: Write, history: History) -> bool | None:
+def old_pods_go_when_spare(write: Write, history: History) -> Finding:
     """Unless it is scaled, a Deployment shrinks only ReplicaSets of old templates, and takes available pods from them only if
     replicas - maxUnavailable others stay."""
     if write.actor != "deployment-controller" or size(write.new) >= size(write.old):
         return None
     deployment, objects = history.versions("deployments", controller(write.value))[-1], history.objects
     replica_sets = objects.controlled("replicasets", uid(deployment))
-    annotations = [found["metadata"]["annotations"] for found in history.recent[0].all("replicasets") if size(found)]
+    annotations = [found["metadata"]["annotations"] for found in history.oldest.all("replicasets") if size(found)]
     if any(int(its["deployment.kubernetes.io/desired-replicas"]) != deployment["spec"]["replicas"] for its in annotations):
         return None
 
@@ -137,14 +140,14 @@ def old_pods_go_when_spare(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def recreated_after_the_end(write: Write, history: History) -> bool | None:
+def recreated_after_the_end(write: Write, history: History) -> Finding:
     """With the strategy Recreate, a pod is created only when all pods of other templates have terminated."""
     others = [pod for pod in _pods(history.objects, _deployment(write.value, history)) if not has_ended(pod)]
     return all(image(pod) == image(write.value) for pod in others) if write.creates else None
 
 
 @on("replicasets")
-def history_is_cleaned_up_safely(write: Write, history: History) -> bool | None:
+def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
     """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says."""
     if write.actor != "deployment-controller" or not write.deletes:
         return None
@@ -154,14 +157,14 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> bool | None:
 
 
 @on("replicasets")
-def paused_rollouts_rest(write: Write, history: History) -> bool | None:
+def paused_rollouts_rest(write: Write, history: History) -> Finding:
     """A Deployment creates no ReplicaSet for a template that it has had only while it was paused."""
     versions = history.versions("deployments", controller(write.value))
     specs = [found["spec"] for found in versions if image(found["spec"]["template"]) == image(write.value["spec"]["template"])]
     return not all(spec.get("paused") for spec in specs) if write.creates else None
 
 
-@converged
+@converged()
 def rollouts_complete(history: History) -> bool:
     """A Deployment has as many pods as replicas, all with its template."""
     return all(
@@ -170,7 +173,7 @@ def rollouts_complete(history: History) -> bool:
     )
 
 
-@converged
+@converged()
 def new_pods_wait_as_specified(history: History) -> bool:
     """The ReplicaSet of a Deployment's template has its minReadySeconds, by which pods count as available."""
     return all(

@@ -17,8 +17,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     seconds,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import CONVERGED, History, Write, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.containers import KUBELET, is_overdue, is_sidecar
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, Finding, on
 from kubeproof.impl.node.containers import Container
 
 
@@ -60,7 +62,7 @@ def _is_reported_truly(pod: Object, history: History) -> bool:
 
 
 @on("pods", CONVERGED)
-def pods_are_reported_truly(write: Write | None, history: History) -> bool | None:
+def pods_are_reported_truly(write: Write | None, history: History) -> Finding:
     """The phase of a pod and the states of its containers are those on its machine, in each report and in the end."""
     if write is None:
         pods = history.objects.all("pods")
@@ -73,7 +75,7 @@ def pods_are_reported_truly(write: Write | None, history: History) -> bool | Non
 
 
 @on("pods")
-def ends_are_final(write: Write, _history: History) -> bool | None:
+def ends_are_final(write: Write, _history: History) -> Finding:
     """A container that has ended keeps its exit code and its times until it is restarted."""
     new = _statuses(write.value)
     ended = [(old, new[key]) for key, old in _statuses(write.old).items() if _end(old)]
@@ -87,7 +89,7 @@ def _patience_s(spec: Object) -> float:
 
 
 @on("pods")
-def containers_end_for_a_reason(write: Write, history: History) -> bool | None:
+def containers_end_for_a_reason(write: Write, history: History) -> Finding:
     """A container runs until its work is done, unless its pod ends, its image is replaced, or its probes keep failing."""
     pod, outcomes = write.value, []
     if write.actor != KUBELET or is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
@@ -105,7 +107,7 @@ def containers_end_for_a_reason(write: Write, history: History) -> bool | None:
 
 
 @on("pods")
-def probes_come_first(write: Write, history: History) -> bool | None:
+def probes_come_first(write: Write, history: History) -> Finding:
     """A container counts as started and as ready only when its probes can have succeeded often enough since its last start."""
     specs, outcomes = _specs(write.value), []
     for key, status in _statuses(write.value).items():
@@ -130,7 +132,7 @@ def _shows_its_machine(node: Object, history: History) -> bool:
 
 
 @on("nodes", "leases", "pods", CONVERGED)
-def heartbeats_are_true(write: Write | None, history: History) -> bool | None:
+def heartbeats_are_true(write: Write | None, history: History) -> Finding:
     """A node has the conditions and the capacity of its machine. Its Lease has the time of the last renewal, which is at most a
     quarter of its duration ago. A kubelet that is cut off writes nothing."""
     if write is None:

@@ -17,7 +17,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     selects,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Write, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
 from kubeproof.impl.cloud.provisioner import DRIVER
 
 VOLUMES, CLAIMS = "persistentvolumes", "persistentvolumeclaims"
@@ -50,7 +52,7 @@ def satisfies(volume: Object, claim: Object) -> bool:
 
 
 @on(VOLUMES)
-def volumes_keep_their_claim(write: Write, history: History) -> bool | None:
+def volumes_keep_their_claim(write: Write, history: History) -> Finding:
     """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another."""
     was, is_ = claimant(write.old), claimant(write.new)
     if write.old is None or write.new is None or was == is_:
@@ -61,7 +63,7 @@ def volumes_keep_their_claim(write: Write, history: History) -> bool | None:
 
 
 @on(CLAIMS)
-def claims_get_their_own_volume(write: Write, history: History) -> bool | None:
+def claims_get_their_own_volume(write: Write, history: History) -> Finding:
     """A claim is bound only to a volume that names it."""
     volume = bound_volume(write.new)
     if write.creates or not volume or bound_volume(write.old):
@@ -70,7 +72,7 @@ def claims_get_their_own_volume(write: Write, history: History) -> bool | None:
 
 
 @on(VOLUMES)
-def data_is_retained(write: Write, history: History) -> bool | None:
+def data_is_retained(write: Write, history: History) -> Finding:
     """A volume is released or removed only when its claim is deleted, and a controller deletes it only with policy Delete."""
     is_released = at(write.new, "status", "phase") == "Released"
     if not (is_released or write.new is None or (write.deletes and write.actor != "user")):
@@ -83,14 +85,16 @@ def data_is_retained(write: Write, history: History) -> bool | None:
 
 
 @on(CLAIMS)
-def claims_in_use_stay(write: Write, history: History) -> bool | None:
+def claims_in_use_stay(write: Write, history: History) -> Finding:
     """A claim is not removed while a pod on a node uses it."""
     if write.new is not None:
         return None
-    return any(all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh)
+    return any(
+        all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh()
+    )
 
 
-@converged
+@converged()
 def bindings_are_mutual(history: History) -> bool:
     """A claim is Bound only while its volume names it. If its class waits for a pod, it has no volume that it did not ask for."""
     objects = history.objects
@@ -106,7 +110,7 @@ def bindings_are_mutual(history: History) -> bool:
 
 
 @on(VOLUMES)
-def disks_suit_their_claim(write: Write, history: History) -> bool | None:
+def disks_suit_their_claim(write: Write, history: History) -> Finding:
     """A provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the class allows.
     If the class waits for a pod, it is the zone of the selected node."""
     if not write.creates or write.actor == "user":
@@ -125,7 +129,7 @@ def disks_suit_their_claim(write: Write, history: History) -> bool | None:
 
 
 @on(VOLUMES)
-def disks_are_changed_safely(write: Write, history: History) -> bool | None:
+def disks_are_changed_safely(write: Write, history: History) -> Finding:
     """A driver changes only its own volumes. It never shrinks one, and deletes none that is attached."""
     if write.old is None or write.actor == "user" or not (write.deletes or write.actor == "external-resizer"):
         return None
@@ -135,7 +139,7 @@ def disks_are_changed_safely(write: Write, history: History) -> bool | None:
 
 
 @on(CLAIMS)
-def claims_have_their_capacity(write: Write, history: History) -> bool | None:
+def claims_have_their_capacity(write: Write, history: History) -> Finding:
     """A claim shows no more capacity than its volume has."""
     volume = history.objects.get(VOLUMES, bound_volume(write.new))
     return (
@@ -145,7 +149,7 @@ def claims_have_their_capacity(write: Write, history: History) -> bool | None:
     )
 
 
-@converged
+@converged()
 def claims_are_provisioned(history: History) -> bool:
     """A claim for one node gets a disk, if it is of a class of the driver that does not wait for a pod."""
     classes = [

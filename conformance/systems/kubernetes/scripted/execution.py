@@ -9,23 +9,15 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from copy import copy
-from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.history import (
-    CLOUD,
-    CONVERGED,
-    FORBIDDEN,
-    RESPONSE,
-    WRITE,
-    History,
-    Objects,
-    Outcome,
-    Rule,
-    Write,
-)
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, WRITE, Outcome
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
@@ -39,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Send,
     Wait,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.server import Api, actor_of
+from kubeproof.conformance.systems.kubernetes.scripted.server import Api
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE, Connection
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Watch
@@ -87,13 +79,16 @@ class Step(NamedTuple):
     """The write, the call to the cloud, or the request that fails."""
     process: str = ""
     """The process that has the fault."""
+    violation: str = ""
+    """What a violated rule has expected, and what it got."""
 
     @property
     def sentence(self) -> str:
         """Who has done what to which object."""
-        if isinstance(self.what, str):
-            return self.what
-        return sentences.sentence(self.what.actor, [sentences.of_change(self.what.old, self.what.new)])
+        what = self.what
+        if isinstance(what, Write):
+            what = sentences.sentence(what.actor, [sentences.of_change(what.old, what.new)])
+        return f"{what} ({self.violation})" if self.violation else what
 
 
 class _Crashed(Exception):
@@ -129,7 +124,7 @@ class Execution:
         self._script, self._is_setup = script, setup is None
         self._kinds, self._faults, self._points = kinds, deque(faults), 0
         self._actions = deque(script.setup if setup is None else script.actions)
-        self._rules = () if setup is None else script.rules
+        self._checker = Checker(() if setup is None else script.rules)
         self._rivals: list[Send | None] = []
         """What comes before each further access of the request that is being interrupted."""
         self.history = self._history(setup)
@@ -152,7 +147,7 @@ class Execution:
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
         old, cloud.state = setup.history, setup.history.cloud.state
         machines = {node: _copy(machine) for node, machine in old.machines.items()}
-        return replace(old, cloud=cloud, machines=machines, states=[*old.states], writes=[*old.writes], views={})
+        return old.copy(cloud=cloud, machines=machines, views={})
 
     # ---- the script
 
@@ -203,12 +198,12 @@ class Execution:
             self._catch_up()
 
     def _send_as_user(self, request: Request, *, is_forbidden: bool) -> None:
-        read, self.history.read = self.history.read, len(self.history.writes)
+        read, self.history.read = self.history.read, self.history.count
         transactions = len(self._api.transactions)
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
         self.history.responses += (response.body,)
-        if response.code >= 400 or is_forbidden or any(RESPONSE in rule.kinds for rule in self._rules):
+        if response.code >= 400 or is_forbidden or any(RESPONSE in rule.kinds for rule in self._checker.rules):
             said = sentences.of_request(request, response)
             sentence = sentences.sentence("user", [said]) if said else f"user reads {request.url} with status {response.code}"
             assert not self._is_setup, response.body["message"]
@@ -227,8 +222,8 @@ class Execution:
             self._catch_up()
 
     def _catch_up(self) -> None:
-        if self.history.observed < len(self.history.writes):
-            self.history.observed = len(self.history.writes)
+        if self.history.observed < self.history.count:
+            self.history.observed = self.history.count
             self._note(CAUGHT_UP, "all informers have observed all writes")
 
     # ---- processes
@@ -285,7 +280,7 @@ class Execution:
             return NO_EVENTS
         if "watch" in request.query:
             return self._watch(process, request)
-        subject, writes = _subject(request), len(self.history.writes)
+        subject, writes = _subject(request), self.history.count
         if not self._is_reading:
             self.history.read, self._is_reading = writes, request.method == "GET"
         failure = f"{request.method} {request.path} of {process} fails with status 500"
@@ -295,7 +290,7 @@ class Execution:
         if self._choose(process, subject, {ERROR: failure}, request):
             return FAILED
         response = self._api.handle(request)
-        if len(self.history.writes) > writes:
+        if self.history.count > writes:
             self._may_crash(process, subject)
         return response
 
@@ -339,11 +334,12 @@ class Execution:
                 self._act(rival)
             self._rivals = later
         if self._kinds:
-            stored = f"the API server accesses the store for {request.method} {request.path} of {actor_of(request)}"
+            actor = actor_of(request.headers["user-agent"])
+            stored = f"the API server accesses the store for {request.method} {request.path} of {actor}"
             self._may_race(request.headers["user-agent"], _subject(request), stored)
 
     def _written(self, write: Write) -> None:
-        self._note(WRITE, write, write.kind, write)
+        self._note(WRITE, write, cause=write)
 
     # ---- faults
 
@@ -377,10 +373,16 @@ class Execution:
 
     def _note(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
         """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""
-        rules: Sequence[Rule] = () if self._faults else [rule for rule in self._rules if kind in rule.kinds or name in rule.kinds]
-        outcomes = {rule.id: rule.holds(cause, self.history) for rule in rules}
-        kept, violated = (frozenset([id_ for id_, outcome in outcomes.items() if outcome is wanted]) for wanted in (True, False))
-        self.steps.append(Step(name, what, self.history.objects, kept, violated, self.history.now, cause, process))
+        if self._faults:
+            findings = {}
+        elif isinstance(what, Write):
+            findings = self._checker.check_write(what, self.history)
+        else:
+            findings = self._checker.check_event(kind, cause, self.history)
+        kept = frozenset([id_ for id_, finding in findings.items() if finding])
+        violated = {id_: describe(finding) for id_, finding in findings.items() if is_violated(finding)}
+        objects, now, violation = self.history.objects, self.history.now, "; ".join(violated.values())
+        self.steps.append(Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation))
         if violated:
             raise _Violated
 

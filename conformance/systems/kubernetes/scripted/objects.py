@@ -7,7 +7,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.history import Objects
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, together
 from kubeproof.impl.client.requests import (

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.history import DEFAULT, History, Objects, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import DEFAULT, Objects
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.messages import Request

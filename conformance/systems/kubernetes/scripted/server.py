@@ -8,7 +8,8 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Write
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.service_addresses import repair
@@ -26,12 +27,6 @@ from kubeproof.impl.store.requests import Request as StoreRequest
 BOOTSTRAP = Request("POST", "", headers={"user-agent": "kube-apiserver"})
 REPAIR = BOOTSTRAP._replace(path="/repair")
 """Stands for a run of the loop that frees unused cluster IPs and node ports."""
-
-
-def actor_of(request: Request) -> str:
-    """Return the controller that sends a request, or the process if it has none. All kubelets are "kubelet"."""
-    agent = request.headers["user-agent"]
-    return "kubelet" if agent.startswith("kubelet/") else agent.rpartition("/")[2]
 
 
 class Api:
@@ -110,4 +105,5 @@ class Api:
                 return None
             new["metadata"]["resourceVersion"] = str(event.kv.mod_revision)
             new["metadata"].pop("managedFields", None)
-        return Write(actor_of(request), kind, old, new, request, event.kv.mod_revision) if old or new else None
+        actor = actor_of(request.headers["user-agent"])
+        return Write(actor, kind, old, new, request, event.kv.mod_revision, self._history.now) if old or new else None

@@ -7,7 +7,8 @@ from functools import partial
 from random import Random
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has, has_ended, is_deleted, name, namespace, node_of
-from kubeproof.conformance.systems.kubernetes.objects.history import DEFAULT, History
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import DEFAULT
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER
 from kubeproof.conformance.systems.kubernetes.scripted.objects import remove
 from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Decide, Send, delete, patch, together

@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.system import Step as Taken
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.history import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace
-from kubeproof.conformance.systems.kubernetes.objects.history import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Proposal,

@@ -11,7 +11,7 @@ from itertools import product
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, node_of, uid
-from kubeproof.conformance.systems.kubernetes.objects.history import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,

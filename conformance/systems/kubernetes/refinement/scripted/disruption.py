@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_healthy, name, uid
-from kubeproof.conformance.systems.kubernetes.objects.history import Objects, Write
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,

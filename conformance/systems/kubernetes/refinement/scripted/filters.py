@@ -18,7 +18,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     tolerations,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.objects.history import Objects, Write
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import condition, name
-from kubeproof.conformance.systems.kubernetes.objects.history import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,

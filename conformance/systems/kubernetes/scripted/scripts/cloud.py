@@ -6,7 +6,8 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, at
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import cloud, placement
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
 from kubeproof.conformance.systems.kubernetes.rules.volumes import (

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import controller, name
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import replicas
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, new_image, scale, template, workload
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
@@ -115,7 +116,7 @@ def obstructed_rollout() -> Script:
         return together(delete(REPLICA_SETS, its_name), other)
 
     def restored(history: History) -> Send:
-        gone = [write.value for write, _ in history.writes if write.kind == "replicasets" and write.deletes]
+        gone = [write.value for write in history.writes if write.kind == "replicasets" and write.deletes]
         old = [*filter(controller, gone)][-1]
         metadata = {field: old["metadata"][field] for field in ("labels", "annotations", "ownerReferences")}
         again = create(REPLICA_SETS, name(old), metadata=metadata, spec=old["spec"] | {"replicas": 1})

@@ -6,9 +6,10 @@ from collections.abc import Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import identities, placement
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     claim_spec,

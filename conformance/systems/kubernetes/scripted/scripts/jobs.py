@@ -7,7 +7,8 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Objects
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import jobs
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, workloads_keep_to_their_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START

@@ -7,10 +7,11 @@ from random import Random
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.fields import name as name_of
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import ownership
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     CLUSTER_ROLES,

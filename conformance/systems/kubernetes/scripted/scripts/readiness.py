@@ -177,7 +177,7 @@ def endpoint_walk() -> Script:
         return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
 
     def started(history: History, random: Random) -> Send:
-        name, address = random.choice("pqrstu"), f"10.0.{len(history.writes) // 250}.{len(history.writes) % 250 + 1}"
+        name, address = random.choice("pqrstu"), f"10.0.{history.count // 250}.{history.count % 250 + 1}"
         return together(remove(name), running(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
     tier, ports = {"tier": "front"}, [{"port": 80}]

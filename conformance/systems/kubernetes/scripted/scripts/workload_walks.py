@@ -7,7 +7,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, owners
-from kubeproof.conformance.systems.kubernetes.objects.history import History, Rule
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import identities, replicas
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.rules.conduct import (
@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.rules.conduct import (
     caches_equal_the_store,
     workloads_keep_to_their_pods,
 )
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     claim_spec,

@@ -1,0 +1,191 @@
+"""The states of a store. All of them share one set of versions, so a write costs the same however many objects there are."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, name, namespace, node_of, owners, uid
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+
+DEFAULT = "default"
+Key = tuple[str, str]
+"""The namespace and the name of an object."""
+IN, OF, ON = "in", "of", "on"
+"""The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
+
+
+class Unrecorded(Exception):
+    """The history cannot tell. Its argument is the kind of which objects or writes may be missing."""
+
+
+@dataclass(slots=True)
+class Version:
+    """The write with a number, and the one before it under the same name."""
+
+    number: int
+    write: Write
+    previous: Version | None
+
+
+class Store:
+    """The versions of all objects. It has every write; a subclass that may lack some says so in `require`."""
+
+    def __init__(self) -> None:
+        self.latest: defaultdict[str, dict[Key, Version]] = defaultdict(dict)
+        self.keys: dict[tuple[str, str], Key] = {}
+        """By kind and UID."""
+        self.index: dict[Hashable, dict[Key, None]] = {}
+        """By kind, index and value, the objects that have that value in any of their versions."""
+
+    def require(self, kind: str, index: str = "", value: str = "") -> None:
+        """Raise Unrecorded unless all objects of a kind are known, or all that an index has under a value."""
+
+    def require_object(self, kind: str, key: Key) -> None:
+        """Raise Unrecorded unless the versions of an object are known."""
+
+    def add(self, number: int, write: Write) -> Version:
+        """Add the next version."""
+        kind, latest, value = write.kind, self.latest[write.kind], write.value
+        key = key_of(value)
+        previous = latest.pop(key, None) if write.old is None else latest.get(key)
+        version = latest[key] = Version(number, write, previous)
+        if previous is None or write.old is None or _is_moved(write):
+            self.keys[kind, uid(value)] = key
+            for entry in _entries(kind, value):
+                self.index.setdefault(entry, {})[key] = None
+        return version
+
+    def forget(self, version: Version) -> None:
+        """Forget what an object was before a version, since no state is that old any more."""
+        write, version.previous = version.write, None
+        if write.old is None or (write.new is not None and not _is_moved(write)):
+            return
+        kind, key = write.kind, key_of(write.old)
+        later = [each.write.new for each in chain_of(self.latest[kind][key]) if each.write.new]
+        for entry in _entries(kind, write.old).difference(*[_entries(kind, value) for value in later]):
+            keys = self.index.get(entry, {})
+            keys.pop(key, None)
+            if not keys:
+                self.index.pop(entry, None)
+        if write.new is None:
+            self.keys.pop((kind, uid(write.old)), None)
+        if self.latest[kind][key] is version and write.new is None:
+            del self.latest[kind][key]
+
+
+def key_of(value: Object) -> Key:
+    """Return the key of an object."""
+    return namespace(value), name(value)
+
+
+def chain_of(version: Version | None) -> Iterator[Version]:
+    """Yield a version and those before it."""
+    while version is not None:
+        yield version
+        version = version.previous
+
+
+def _entries(kind: str, value: Object) -> set[Hashable]:
+    entries: set[Hashable] = {(kind, OF, owner["uid"]) for owner in owners(value)}
+    entries.add((kind, IN, namespace(value)))
+    if node := node_of(value):
+        entries.add((kind, ON, node))
+    return entries
+
+
+def _is_moved(write: Write) -> bool:
+    """Whether an update changes the entries of its object in the indexes."""
+    old, new = write.old, write.new
+    return new is not None and (owners(old) != owners(new) or node_of(old) != node_of(new))
+
+
+class Objects:
+    """The state of a store after so many writes, with `changes` that are only supposed. Kinds are named by their plural.
+
+    Where logs may lack the result, a method raises Unrecorded. The narrowest one is the fastest, and the most often known.
+    """
+
+    __slots__ = ("_changes", "_store", "number")
+
+    def __init__(self, changes: Mapping[str, Mapping[Key, Object | None]] = {}, store: Store | None = None, number: int = 0):
+        self._changes, self._store, self.number = changes, store or Store(), number
+
+    def all(self, kind: str, its_namespace: str | None = None) -> list[Object]:
+        """Return the objects of a kind, or those of one namespace, in the order of their creation."""
+        if its_namespace is not None:
+            return [value for value in self._select(kind, IN, its_namespace) if namespace(value) == its_namespace]
+        self._store.require(kind)
+        return self._read(kind, self._store.latest[kind])
+
+    def get(self, kind: str, its_name: str, its_namespace: str = DEFAULT) -> Object | None:
+        """Return the object with a name. The namespace does not matter for kinds that have none."""
+        value = self._value(kind, (its_namespace, its_name)) or self._value(kind, ("", its_name))
+        if value is None:
+            self._store.require(kind, IN, its_namespace)
+        return value
+
+    def with_uid(self, kind: str, its_uid: str) -> Object | None:
+        """Return the object with a UID."""
+        key = self._store.keys.get((kind, its_uid))
+        if key is None:
+            self._store.require(kind)
+        value = key and self._value(kind, key)
+        return value if value and uid(value) == its_uid else None
+
+    def controlled(self, kind: str, owner: str) -> list[Object]:
+        """Return the objects of a kind that the owner with a UID controls."""
+        return [value for value in self._select(kind, OF, owner) if controller(value) == owner]
+
+    def dependents(self, owner: str) -> list[Object]:
+        """Return the objects of all kinds that name the owner with a UID."""
+        values = [value for kind in self._kinds(OF, owner) for value in self._select(kind, OF, owner)]
+        return [value for value in values if any(reference["uid"] == owner for reference in owners(value))]
+
+    def on_node(self, kind: str, node: str) -> list[Object]:
+        """Return the objects of a kind whose `spec.nodeName` is a node."""
+        return [value for value in self._select(kind, ON, node) if node_of(value) == node]
+
+    def within(self, its_namespace: str) -> list[Object]:
+        """Return the objects of all kinds in a namespace."""
+        return [value for kind in self._kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
+
+    def without(self, kind: str, values: Sequence[Object]) -> Objects:
+        """Return the state without some objects of a kind."""
+        return self._changed(kind, dict.fromkeys(map(key_of, values)))
+
+    def with_(self, kind: str, values: Sequence[Object]) -> Objects:
+        """Return the state with some objects of a kind, which replace their namesakes."""
+        return self._changed(kind, {key_of(value): value for value in values})
+
+    def _changed(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:
+        return Objects({**self._changes, kind: {**self._changes.get(kind, {}), **changes}}, self._store, self.number)
+
+    def _kinds(self, index: str, value: str) -> list[str]:
+        return [kind for kind in self._store.latest if (kind, index, value) in self._store.index]
+
+    def _value(self, kind: str, key: Key) -> Object | None:
+        if self._changes and key in self._changes.get(kind, ()):
+            return self._changes[kind][key]
+        version = self._store.latest[kind].get(key)
+        self._store.require_object(kind, key)
+        while version is not None and version.number > self.number:
+            version = version.previous
+        return version.write.new if version else None
+
+    def _select(self, kind: str, index: str, value: str) -> list[Object]:
+        """Return the objects that an index has under a value, and perhaps others."""
+        self._store.require(kind, index, value)
+        return self._read(kind, self._store.index.get((kind, index, value), ()))
+
+    def _read(self, kind: str, keys: Iterable[Key]) -> list[Object]:
+        latest, number, changes = self._store.latest[kind], self.number, self._changes.get(kind, {})
+        values = []
+        for key in keys:
+            version: Version | None = latest[key]
+            while version is not None and version.number > number:
+                version = version.previous
+            if version is not None and version.write.new is not None and key not in changes:
+                values.append(version.write.new)
+        return values + [value for value in changes.values() if value] if changes else values

@@ -1,0 +1,83 @@
+"""A write: who has changed which object, and how."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, node_of
+from kubeproof.impl.apiserver.messages import Request
+
+CREATES, BINDS, UPDATES, DELETES, REMOVES = "creates", "binds", "updates", "deletes", "removes"
+"""The changes of an object. Its deletion begins with DELETES, which may also end it. Otherwise REMOVES ends it."""
+SCHEDULER, KUBELET = "kube-scheduler", "kubelet"
+MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
+CONTROLLER_ACCOUNTS = "system:serviceaccount:kube-system:"
+"""With --use-service-account-credentials each controller writes as such a user, and the Lease is written by another."""
+NO_REQUEST = Request("", "")
+
+
+class Write(NamedTuple):
+    """The change of an object. `old` is None if the object is new, and `new` is None if it is removed.
+
+    `kind` is the plural. `actor` is as `actor_of` names it, or "" if it is not known. `time` is in seconds since 1970.
+    A write that is not `acknowledged` has taken effect, although its sender got an error or no response.
+    """
+
+    actor: str
+    kind: str
+    old: Object | None
+    new: Object | None
+    request: Request = NO_REQUEST
+    revision: int = 0
+    time: float = 0.0
+    is_acknowledged: bool = True
+
+    @property
+    def value(self) -> Object:
+        """The object as it was last."""
+        value = self.new or self.old
+        assert value is not None
+        return value
+
+    @property
+    def change(self) -> str:
+        """One of CREATES, BINDS, UPDATES, DELETES and REMOVES."""
+        old, new = self.old, self.new
+        if old is None:
+            return CREATES
+        if is_deleted(new) and not is_deleted(old):
+            return DELETES
+        if new is None:
+            return REMOVES
+        return BINDS if self.kind == "pods" and not node_of(old) and node_of(new) else UPDATES
+
+    @property
+    def creates(self) -> bool:
+        """Whether the object is new."""
+        return self.old is None
+
+    @property
+    def deletes(self) -> bool:
+        """Whether the deletion of the object begins."""
+        return not is_deleted(self.old) and is_deleted(self.new)
+
+    @property
+    def body(self) -> Any:
+        """The body of the request."""
+        return json.loads(self.request.body or "{}")
+
+
+def actor_of(user_agent: str, user: str = "") -> str:
+    """Return the controller that sends a request, or else its component or its user. All kubelets are "kubelet"."""
+    product, _, suffix = user_agent.partition("/")
+    if user.startswith(CONTROLLER_ACCOUNTS):
+        return user.removeprefix(CONTROLLER_ACCOUNTS)
+    if product == KUBELET or user.startswith("system:node:"):
+        return KUBELET
+    if product == SCHEDULER or user == f"system:{SCHEDULER}":
+        return SCHEDULER
+    if product in MANAGERS or user == f"system:{MANAGERS[0]}":
+        # client-go appends the name of the controller, or of its service account (rest.AddUserAgent).
+        return suffix.rpartition("/")[2].rpartition(":")[2] or product
+    return user or product

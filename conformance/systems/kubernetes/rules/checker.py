@@ -1,0 +1,75 @@
+"""Checks rules on a history, whoever supplies its writes: a script, a simulation, a test of an operator, or logs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from functools import cache
+from importlib import import_module
+from pkgutil import iter_modules
+
+from kubeproof.conformance.systems.kubernetes import rules
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, Rule, Violation
+
+
+@cache
+def all_rules() -> dict[str, Rule]:
+    """Return the rules of all files in this folder, by their ids."""
+    modules = [import_module(f"{rules.__name__}.{found.name}") for found in iter_modules(rules.__path__)]
+    return {value.id: value for module in modules for value in vars(module).values() if isinstance(value, Rule)}
+
+
+def rules_with(*available: str) -> list[Rule]:
+    """Return the rules that need nothing but objects and what is `available`."""
+    return [rule for rule in all_rules().values() if {*rule.needs} <= {*available}]
+
+
+class Checker:
+    """Finds the rules that apply to an event, and calls them."""
+
+    def __init__(self, rules: Iterable[Rule]) -> None:
+        self.rules = [*rules]
+        self.about = cache(self._find_rules)
+
+    def _find_rules(self, kind: str, actor: str | None, change: str | None) -> Sequence[Rule]:
+        """Return the rules about a write. None stands for any actor or change."""
+        return [
+            rule
+            for rule in self.rules
+            if (kind in rule.kinds or WRITE in rule.kinds) and _allows(rule.actors, actor) and _allows(rule.changes, change)
+        ]
+
+    def check_write(self, write: Write, history: History) -> dict[str, Finding]:
+        """Return what each rule about the latest write of a history finds."""
+        return {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
+
+    def check_event(self, event: str, cause: object, history: History) -> dict[str, Finding]:
+        """Return what each rule about another event finds, such as CONVERGED."""
+        return {rule.id: rule.holds(cause, history) for rule in self.rules if event in rule.kinds}
+
+
+def _allows(names: Collection[str], name_: str | None) -> bool:
+    return not names or name_ is None or name_ in names
+
+
+def is_violated(finding: Finding) -> bool:
+    """Whether a rule applies, and is not kept."""
+    return finding is not None and not finding
+
+
+def describe(finding: Finding, cause: object = None) -> str:
+    """Return a violation as a sentence: who did what to which object, what was expected, and what was found."""
+    parts = []
+    if isinstance(cause, Write):
+        parts.append(f"{cause.actor or 'a client'} {cause.change} {_name_of(cause.value, cause.kind)}")
+    if isinstance(finding, Violation):
+        if finding.about is not None:
+            parts.append(_name_of(finding.about, "the object"))
+        parts.append(f"expected {finding.expected}, got {finding.got}")
+    return ": ".join(parts)
+
+
+def _name_of(value: Object, kind: str) -> str:
+    return f"{value.get('kind', kind)} {namespace(value)}/{name(value)}".replace(" /", " ")
