@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Container, Iterator, Set
+from collections.abc import Callable, Container, Set
 
 from kubeproof.conformance.systems.raft.facts.lines import Id, Ids, Receive, Stored
 from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, PaperCluster, Server
@@ -39,12 +39,14 @@ class FactServer(Server):
     __slots__ = (
         "base",
         "changed_through",
+        "first_members",
         "held",
         "held_in_time",
         "log_line",
         "members",
         "passed",
         "stored_write",
+        "superseded",
         "unnamed_votes",
         "unstored",
         "unstored_logs",
@@ -52,7 +54,9 @@ class FactServer(Server):
 
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
-        self.members = NOBODY
+        self.members = self.first_members = NOBODY
+        # The memberships that it has shown before, each after the term and index of the last entry that it can have counted.
+        self.superseded: list[tuple[tuple[int, int], Membership]] = []
         # The entries that its state machine has last passed over.
         self.passed = range(0)
         self.base = self.log_line = self.changed_through = 0
@@ -73,6 +77,11 @@ class FactServer(Server):
                 f"write: expected a number above {self.stored_write}, which is stored: the lines are out of order"
             )
         return write or 0
+
+    def list_memberships_since(self, entry: Log) -> list[Membership]:
+        """Return the memberships that the node has shown since an entry was written, the present one first."""
+        position = entry.segment.term or 0, entry.last
+        return [self.membership(), *(members for last, members in self.superseded if last >= position)]
 
     def last_append(self) -> Evidence | None:
         """Where the log has last changed."""
@@ -96,6 +105,7 @@ class FactCluster(PaperCluster):
         # The entries of each term, which follow each other, and the memberships of `config` entries.
         self.segments: dict[int, Segment] = {}
         self.declared: dict[Log, Membership] = {}
+        self.known_memberships: set[Membership] = set()
         self.snapshot_before: Log | None = None
         self.highest_term = 0
         # The nodes that must have facts, each with the line that names it.
@@ -111,19 +121,30 @@ class FactCluster(PaperCluster):
             lacking = dict.fromkeys(unordered, "no times with a clock_skew, which order the facts of different nodes") | lacking
         return lacking
 
-    def memberships_of(self, node: FactServer, before: int) -> Iterator[Membership]:
-        """The memberships by which a node may have counted since the last known commit: its own, if that is beyond `before`."""
-        log = node.log
-        committed = log.at(self.committed.last if self.committed.last <= before else node.commit)
-        in_force = self.declared_in(committed)
-        yield from (node.membership(), node.former) if in_force is None else (in_force,)
-        for index, _ in log.changes_after(committed.last):
-            yield self.declared.get(log.at(index), NOBODY)
+    def show_membership(self, node: FactServer, members: Membership) -> None:
+        """Note the membership that a node has now. A commit by its former one may still be printed."""
+        if members == node.membership():
+            return
+        segment = node.log.segment
+        node.superseded = [(last, each) for last, each in node.superseded if last[1] > self.committed.last]
+        node.superseded.append(((segment.term or 0, segment.last), node.membership()))
+        node.voters, node.outgoing = members
+        self.known_memberships.add(members)
 
     def declared_in(self, log: Log) -> Membership | None:
         """The membership of the last change in a log, if the entry states it."""
         change = log.last_change()
         return self.declared.get(log.at(change)) if change else None
+
+    def membership_after(self, log: Log) -> Membership | None:
+        """Return the result of the last change in a log, if the entry states it or a node has applied it."""
+        change = log.at(log.last_change())
+        return self.declared.get(change) or self.memberships.get(change)
+
+    def vote_of(self, voter: str, term: int) -> str:
+        """Return the candidate for which a node has stored its vote, or an empty id."""
+        vote = self.votes.get((term, voter))
+        return "" if vote is None else vote[0]
 
 
 def membership(voters: Ids, outgoing: Ids) -> Membership:

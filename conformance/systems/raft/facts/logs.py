@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.raft.facts import damage, quorums
+from kubeproof.conformance.systems.raft.facts import damage, memberships, quorums
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.facts.lines import Append, Entry, Snapshot
 from kubeproof.conformance.systems.raft.paper import rules
@@ -131,20 +131,29 @@ def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
 
 
 def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
-    if node.up and node.role == "StateLeader":
-        pending = before.last_change()
-        cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
-        if pending and not quorums.is_chosen(cluster, node, before.at(pending)):
-            raise Premature(
-                f"entry {pending} on a majority", lambda _: rules.second_change(cluster, node, pending, node.last_append())
-            )
+    own = None if entry.config is None else membership(entry.config.voters, entry.config.outgoing)
+    # The leader's own fact may come later, or lack its role.
+    is_new = log.last not in log.segment.changes and not cluster.is_bootstrap(log)
+    if node.up and (is_new or node.role == "StateLeader"):
+        _require_no_pending_change(cluster, node, before)
+        if own is not None:
+            memberships.require_entry_follows(cluster, node, before, own)
     log.segment.note_change(log.last, ())
-    if entry.config is not None:
-        own = membership(entry.config.voters, entry.config.outgoing)
+    if own is not None:
+        cluster.known_memberships.add(own)
         if cluster.declared.setdefault(log, own) != own:
             reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
             raise Violation(LOG_MATCHING, node.id, reason)
     node.members = cluster.declared.get(log) or node.membership()
+
+
+def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log) -> None:
+    pending = log.last_change()
+    cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
+    if pending and not quorums.is_chosen(cluster, log.at(pending)):
+        raise Premature(
+            f"entry {pending} on a majority", lambda _: rules.second_change(cluster, node, pending, node.last_append())
+        )
 
 
 def update_members(cluster: FactCluster, node: FactServer) -> None:
@@ -156,10 +165,15 @@ def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
     """The entries are durable."""
     durable = node.durable
     durable.log, durable.log_line = log, cluster.line
+    note_held(node, log, node.term)
+
+
+def note_held(node: FactServer, log: Log, term: int) -> None:
+    """The node, which is in this term, counts as a holder of the entries from now on."""
     segment, last, held = log.segment, log.last, node.held
     while (had := held.get(segment.term, 0)) < last:
         held[segment.term] = last
-        if segment.term != node.term:
+        if segment.term != term:
             node.held_in_time.setdefault(segment.term, had)
         if had:
             return
@@ -175,13 +189,14 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
     if fact.voters:
         _require_membership(cluster, node, covered, membership(fact.voters, fact.outgoing))
     is_kept = node.log.has_prefix(covered)
+    members = cluster.membership_after(covered) if fact.voters is None else membership(fact.voters, fact.outgoing)
+    if members is not None and (not is_kept or fact.index > (node.applied or 0)):
+        cluster.show_membership(node, members)
     if not is_kept:
         node.durable.replace(covered)
         node.log, node.log_line = covered, cluster.line
     if fact.index > node.commit:
         cluster.commit(node, fact.index, cluster.highest_term)
-    if fact.voters is not None and (not is_kept or fact.index > (node.applied or 0)):
-        node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
     node.base = max(node.base, fact.index)
     if fact.restored:
         node.applied, node.applied_line = fact.index, cluster.line
@@ -198,7 +213,7 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
 def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, own: Membership) -> None:
     """A snapshot has the membership as of its last entry (Raft paper, section 7)."""
     change = covered.last_change()
-    expected = (cluster.declared.get(covered.at(change)) or cluster.memberships.get(covered.at(change))) if change else None
+    expected = cluster.membership_after(covered)
     if expected is None:
         return
     cluster.checked.add(CONFIG_CHANGE.id)

@@ -123,9 +123,13 @@ class Order:
         """A fact lacks its cause. If that comes later in a file that may be out of order, the file is what is wrong."""
         cluster, error = self.cluster, premature.explain(())
         latest = inf if self.skew is None or fact.time is None else self._times.get(fact.node, inf) + self.skew
-        ignored = {fact.node}
+        ignored: set[lines.Id] = set()
         for later_line, later in () if self.is_exact else rest:
             if later.node in ignored or isinstance(later, lines.Apply) or self._time(later_line, later) > latest:
+                continue
+            if later.node == fact.node and not _completes_write(later, fact):
+                if isinstance(later, lines.Start | lines.Crash):
+                    ignored.add(later.node)
                 continue
             cluster.line = later_line
             try:
@@ -237,6 +241,13 @@ class Order:
             ]
             failures.append((time, self._failure(number, fact, queue.premature.explain(incomplete))))
         return min(failures, key=lambda each: (isinstance(each[1].error, Violation), each[0]))[1]
+
+
+def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:
+    """Return whether a later fact of the same node may be the write by which it counts itself."""
+    if isinstance(later, lines.Vote):
+        return isinstance(fact, lines.Role) and later.term == fact.term
+    return isinstance(later, lines.Stored)
 
 
 def _first(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
-from functools import partial
+from collections.abc import Callable, Container
 
+from kubeproof.conformance.systems.raft.facts import memberships
 from kubeproof.conformance.systems.raft.facts.cluster import (
     RECEIVED_ACKNOWLEDGEMENTS,
     RECEIVED_VOTES,
@@ -13,19 +13,19 @@ from kubeproof.conformance.systems.raft.facts.cluster import (
     Premature,
 )
 from kubeproof.conformance.systems.raft.facts.lines import Config, Vote
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY, is_quorum
+from kubeproof.conformance.systems.raft.paper.cluster import is_quorum
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM
+from kubeproof.conformance.systems.raft.trace.properties import COMMIT_QUORUM, ELECTION_QUORUM, STATE_MACHINE_SAFETY
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
 
 
 def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
     """A quorum has voted for the node. Raises Premature."""
-    options = [node.members, node.membership()] if Config in cluster.hooks else [node.members]
+    options = memberships.list_for_election(cluster, node)
     has_messages = RECEIVED_VOTES in cluster.hooks
-    if options[0] == NOBODY or not (has_messages or Vote in cluster.hooks):
+    if not options or not (has_messages or Vote in cluster.hooks):
         return
     cluster.checked.add(ELECTION_QUORUM.id)
     if has_messages:
@@ -33,7 +33,9 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
     else:
         cast = {voter: cluster.votes.get((term, voter)) for voter in cluster.nodes}
         votes = {voter: vote[1] for voter, vote in cast.items() if vote is not None and vote[0] == node.id}
-    voters = {node.id, *votes}
+    voters = {*votes}
+    if _counts_own_vote(cluster, node, term, options):
+        voters.add(node.id)
     if any(is_quorum(voters, each) for each in options):
         return
     if not has_messages:
@@ -45,12 +47,22 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
             return
 
     def violation() -> Violation:
-        return safety.too_few_votes(node, node.members, tuple(sorted(voters)), votes.values())
+        return safety.too_few_votes(node, options[0], tuple(sorted(voters)), votes.values())
 
     needs = f"the votes of a majority in term {term}"
     raise Premature(
         needs, lambda incomplete: _blame(cluster, node, options, voters, incomplete, needs, "become leader") or violation()
     )
+
+
+def _counts_own_vote(cluster: FactCluster, node: FactServer, term: int, options: list[Membership]) -> bool:
+    """A candidate's own vote counts once it is stored, as any other: else a restart lets it vote again in the same term."""
+    if Vote not in cluster.hooks or term in node.unnamed_votes:
+        return True
+    if stored := cluster.vote_of(node.id, term):
+        return stored == node.id
+    # A sole voter has no rival. In tikv's raft it is leader before its vote is written.
+    return any(is_quorum((node.id,), each) for each in options)
 
 
 def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
@@ -63,22 +75,24 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
     term, segment = node.term, node.log.segment
     if segment.term != term or index < segment.start:
         # It may print late what it has learnt from an earlier leader.
-        if _is_chosen(cluster, node, node.log.at(index), in_time=True):
+        if _is_chosen(cluster, node.log.at(index), in_time=True):
             return False
         raise _older_term(cluster, node, index)
-    holders = {node.id}
     if RECEIVED_ACKNOWLEDGEMENTS in cluster.hooks:
-        holders |= _acknowledging(node, index)
+        holders = _acknowledging(node, index)
+        if node.held.get(term, 0) >= index:
+            holders.add(node.id)
     else:
+        holders = set()
         for other in cluster.nodes.values():
             if other.held.get(term, 0) >= index:
                 holders.add(other.id)
     voters = node.members.voters
     if node.members.outgoing or 2 * len(holders.intersection(voters)) <= len(voters):  # the usual case needs no others
-        options = [each for each in (node.members, *cluster.memberships_of(node, index - 1)) if each != NOBODY]
+        options = memberships.list_for_commit(cluster, node.log.at(index))
         if not options:
             return True
-        if not any(map(partial(is_quorum, holders), options)):
+        if not any(is_quorum(holders, each) for each in options):
             raise _too_few_holders(cluster, node, node.log.at(index), options, holders)
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
@@ -88,46 +102,58 @@ def require_chosen(cluster: FactCluster, node: FactServer, log: Log) -> None:
     """The node takes a log for committed, of which no leader has said so. A quorum has stored it. Raises Premature."""
     if cluster.is_bootstrap(log):
         cluster.assumptions += 1
-    elif not _is_chosen(cluster, node, log, in_time=False):
-        raise _too_few_holders(cluster, node, log, _options(cluster, node), _holders(cluster, log, in_time=False))
+    elif not _is_chosen(cluster, log, in_time=False):
+        options = memberships.list_for_commit(cluster, log)
+        raise _too_few_holders(cluster, node, log, options, _holders(cluster, log, in_time=False))
 
 
-def is_chosen(cluster: FactCluster, node: FactServer, log: Log) -> bool:
+def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> None:
+    """The state machine of a starting node is ahead of its log, so others have committed that far. Raises Premature."""
+    if index <= cluster.committed.last:
+        return
+    logs = (Log(each, index) for each in cluster.segments.values() if each.start <= index <= each.last)
+    if any(is_chosen(cluster, each) for each in logs):
+        return
+
+    def explain(_incomplete: Container[str]) -> Violation:
+        reason = f"it starts with the entries up to {index} applied, but no quorum has stored entry {index}"
+        return Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(), cluster.last_committed()))
+
+    raise Premature(f"entry {index} on a majority", explain)
+
+
+def is_chosen(cluster: FactCluster, log: Log) -> bool:
     """Whether a leader can have committed the log."""
-    return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, node, log, in_time=False)
+    return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, log, in_time=False)
 
 
-def _is_chosen(cluster: FactCluster, node: FactServer, log: Log, *, in_time: bool) -> bool:
+def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
     """Whether a quorum has stored the last entry, or the first of a later term behind it: `in_time` in that entry's term."""
-    if is_quorum(_holders(cluster, log, in_time=in_time), node.members):
-        cluster.checked.add(COMMIT_QUORUM.id)
+    if _has_quorum(cluster, log, in_time=in_time):
         return True
-    options = _options(cluster, node)
     firsts = (Log(each, each.start) for each in cluster.segments.values() if each.start > log.last)
-    for witness in (log, *(each for each in firsts if each.has_prefix(log))):
-        holders = _holders(cluster, witness, in_time=in_time)
-        if any(is_quorum(holders, each) for each in options):
+    return any(each.has_prefix(log) and _has_quorum(cluster, each, in_time=in_time) for each in firsts)
+
+
+def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
+    """Whether the leader that wrote an entry can have counted a quorum for it. That is assumed if its voters are unknown."""
+    options = memberships.list_for_commit(cluster, entry)
+    holders = _holders(cluster, entry, in_time=in_time)
+    for members in options:
+        if is_quorum(holders, members):
+            cluster.checked.add(COMMIT_QUORUM.id)
             return True
     return not options
 
 
 def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
-    """The nodes that have stored the last entry of a log. Its leader counts itself before its write has finished."""
+    """The nodes that have stored the last entry of a log. Its leader, too, counts only once its write is durable (etcd#14370)."""
     term, index = log.segment.term, log.last
-    holders = {
+    return {
         each.id
         for each in cluster.nodes.values()
         if each.held.get(term, 0) >= index and not (in_time and each.held_in_time.get(term, index) < index)
     }
-    reign = cluster.reigns.get(term or 0)
-    return holders if reign is None else holders | {reign.leader}
-
-
-def _options(cluster: FactCluster, node: FactServer) -> list[Membership]:
-    """A follower's own membership may be older or newer than that by which its leader has counted."""
-    nodes = (node, *cluster.nodes.values())
-    found = (each for other in nodes for each in (other.members, *cluster.memberships_of(other, other.log.last)))
-    return [each for each in dict.fromkeys(found) if each != NOBODY]
 
 
 def _acknowledging(node: FactServer, index: int) -> set[str]:
@@ -155,18 +181,27 @@ def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: 
 def _blame(
     cluster: FactCluster,
     node: FactServer,
-    options: Iterable[Membership],
+    options: list[Membership],
     have: set[str],
     incomplete: Container[str],
     needs: str,
     deed: str,
 ) -> CannotBeJudged | None:
     """What the trace lacks, if that may be why the nodes are no quorum."""
+    reign = cluster.reigns.get(node.term)
+    leader = node.id if reign is None else reign.leader
+    lacks_own_write = any(is_quorum({*have, leader}, each) for each in options)
+
+    def is_silent(name: str) -> bool:
+        """A node that joins later may just have got nothing yet."""
+        other = cluster.nodes.get(name)
+        return other is not None and name in cluster.expected and not other.held and not other.durable.term
+
     causes: tuple[tuple[Callable[[str], bool], str], ...] = (
         (lambda each: each not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
         (lambda each: each in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
-            lambda each: each in cluster.nodes and not cluster.nodes[each].held and not cluster.nodes[each].durable.term,
+            lambda each: is_silent(each) and not lacks_own_write,
             "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; "
             f"if they are connected, the library has a bug: node {node.id} has {deed} without a quorum",
         ),

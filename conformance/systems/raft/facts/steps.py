@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Mapping
 from typing import Any, cast
 
-from kubeproof.conformance.systems.raft.facts import damage, lines, logs, quorums
+from kubeproof.conformance.systems.raft.facts import damage, lines, logs, memberships, quorums
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature, membership
 from kubeproof.conformance.systems.raft.paper import messages, rules
-from kubeproof.conformance.systems.raft.paper.cluster import NOBODY
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE, MONOTONE_COMMIT, MONOTONE_TERM
@@ -49,12 +48,22 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
             raise node.durable.lost_entries(common_prefix(log, node.durable.log))
     if fact.commit > log.last:
         raise Violation(DURABLE_STATE, name, f"it starts with commit index {fact.commit}, which is beyond its log")
-    known = max(fact.commit, fact.base, min(fact.applied, log.last))
+    members = membership(fact.voters, fact.outgoing)
+    memberships.require_kept(cluster, node, log, members)
+    logs.note_held(node, log, fact.term)
+    known = max(fact.commit, fact.base)
+    if fact.applied > log.last:
+        quorums.require_applicable(cluster, node, fact.applied)
+    else:
+        known = max(known, fact.applied)
     if known > cluster.committed.last and not is_first:
         quorums.require_chosen(cluster, node, log.at(known))
     if not is_first and not log.has_prefix(node.log):
         logs.store(cluster, node, log)
         logs.forget_lost(cluster, node)
+    if is_first:
+        node.first_members = members
+    cluster.show_membership(node, members)
     _begin(cluster, node, fact, log, known)
     if is_first and not cluster.reigns:
         cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
@@ -187,15 +196,16 @@ def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
         return
     if not rules.has_led(cluster, node, term):
         quorums.require_votes(cluster, node, term)
+        memberships.require_voter(cluster, node)
     _enter_term(cluster, node, term)
     rules.lead(cluster, node)
 
 
 def _config(cluster: FactCluster, node: FactServer, fact: lines.Config) -> None:
     cluster.hooks.add(lines.Config)
-    if (new := membership(fact.voters, fact.outgoing)) != node.membership():
-        node.former = node.membership()
-        node.voters, node.outgoing = new
+    members = membership(fact.voters, fact.outgoing)
+    memberships.require_shown_follows(cluster, node, members)
+    cluster.show_membership(node, members)
     logs.update_members(cluster, node)
 
 
@@ -211,13 +221,14 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         raise damage.gap(node, index)
     term, committed = cluster.highest_term, cluster.committed
     if index <= committed.last and node.log.segment is committed.segment and not node.matched:  # most commits are such
-        node.commit, node.commit_line, node.former = index, cluster.line, NOBODY
+        node.commit, node.commit_line = index, cluster.line
         return
     if index > committed.last:
         if node.role != "StateLeader":
             quorums.require_chosen(cluster, node, node.log.at(index))
         elif quorums.require_counted(cluster, node, index):
             term = node.term
+            node.superseded.clear()  # They have decided no later commit.
         cluster.checked.add(MONOTONE_COMMIT.id)
     elif node.matched and node.role == "StateLeader" and index >= node.log.segment.start:
         quorums.require_counted(cluster, node, index)  # a follower's commit has come first, but responses need no order
@@ -263,13 +274,16 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
     if index > cluster.committed.last:
         log = node.log.at(index)
         if lines.Commit in cluster.hooks and not cluster.is_bootstrap(log):
-            if cluster.has_real_order and quorums.is_chosen(cluster, node, log):
+            if cluster.has_real_order and quorums.is_chosen(cluster, log):
                 raise CannotBeJudged(
                     f"index: expected a commit of entry {index} before node {node.id} applies it: "
                     "the hook for commit probably prints too late (it may be omitted), or the lines are out of order"
                 )
             raise safety.applied_too_early(node, index, node.last_append())
-        quorums.require_chosen(cluster, node, log)
+        if node.role == "StateLeader" and log.segment.term != node.term and not cluster.is_bootstrap(log):
+            quorums.require_counted(cluster, node, index)
+        else:
+            quorums.require_chosen(cluster, node, log)
     commit = node.commit, node.commit_line
     rules.commit(cluster, node, index, term)
     if lines.Commit in cluster.hooks:  # its next commit may be an older one

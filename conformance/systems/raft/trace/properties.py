@@ -70,7 +70,8 @@ CONFIG_CHANGE = Property(
 )
 ONE_CHANGE_AT_A_TIME = Property(
     "one_change_at_a_time",
-    "A leader accepts no membership change while one in its log is not applied (checked if the trace has the options).",
+    "A leader accepts no membership change while one in its log is not applied (checked if the trace has the options). "
+    "A change of several voters needs a joint membership.",
     "Raft thesis, section 4.1; etcd-io/raft doc.go",
 )
 DURABLE_STATE = Property(

@@ -45,6 +45,10 @@ def config(*voters: int) -> Fact:
     return {"term": 1, "config": {"voters": voters}}
 
 
+def joint(voters: list[int], outgoing: list[int]) -> Fact:
+    return {"term": 1, "config": {"voters": voters, "outgoing": outgoing}}
+
+
 STARTS = [say(each, "start", voters=VOTERS) for each in VOTERS]
 ELECTED = [*STARTS, *elect(1, 1, 2), say(3, "term", term=1)]
 APPLIED = [*ELECTED, *append(1, A, 1, 2), say(1, "commit", index=1), say(1, "apply", index=1, **A)]
@@ -52,6 +56,12 @@ SECOND = [*APPLIED, *append(2, B, 1, 2), say(1, "commit", index=2)]
 THIRD = [*SECOND, *append(3, A, 1, 2), say(1, "commit", index=3)]
 CHANGE = {"term": 1, "changes": ["remove 3"]}
 ACKNOWLEDGEMENT = message("MsgAppResp", 2, 1, index=1)
+JOINED = [*APPLIED, say(4, "start"), say(5, "start"), *(say(each, "term", term=1) for each in (4, 5)), *append(1, A, 4, 5)]
+"""Nodes 4 and 5 are no members yet. Node 3 lags behind."""
+FIVE = [*JOINED, *append(2, config(1, 2, 3, 4), 1, 2, 4, 5), *append(3, config(1, 2, 3, 4, 5), 1, 2, 4, 5)]
+SHOWN_FOUR = [*JOINED, *append(2, CHANGE, 1, 2, 4), say(1, "config", voters=[1, 2, 3, 4])]
+ALONE = [say(1, "start", voters=[1]), *elect(1, 1)]
+DEFERRED = [*ELECTED[:5], say(1, "stored"), say(2, "stored"), *ELECTED[5:], say(3, "stored")]
 
 BUGS = {
     "two leaders": ("election_safety", [*ELECTED, say(3, "role", role="leader")]),
@@ -66,7 +76,66 @@ BUGS = {
     "a commit alone": ("commit_quorum", [*ELECTED, *append(1, A, 1), say(1, "commit", index=1)]),
     "a commit of what is not stored": (
         "commit_quorum",
-        [*ELECTED[:5], say(2, "stored"), *ELECTED[5:], say(3, "stored"), *append(1, A, 1, 2), say(1, "commit", index=1)],
+        [*DEFERRED, *append(1, A, 1, 2), say(1, "stored"), say(1, "commit", index=1)],
+    ),
+    "a leader that counts its unfinished write": (
+        "commit_quorum",
+        [*DEFERRED, *append(1, A, 1, 2), say(2, "stored"), say(1, "commit", index=1)],
+    ),
+    "a sole voter that applies before its write": (
+        "commit_quorum",
+        [*ALONE, say(1, "stored"), *append(1, A, 1), say(1, "apply", index=1)],
+    ),
+    "a leader that counts its unfinished write with an acknowledgement": (
+        "commit_quorum",
+        [*DEFERRED, *append(1, A, 1, 2), say(2, "stored"), *ACKNOWLEDGEMENT, say(1, "commit", index=1)],
+    ),
+    "a leader that has not voted": ("election_quorum", [*ELECTED, say(3, "term", term=2), *elect(3, 2, 2)[1:]]),
+    "a leader that has voted for another": ("election_quorum", [*ELECTED, say(3, "vote", term=2, vote=1), *elect(3, 2, 2)[1:]]),
+    "a leader whose own vote is not stored": ("election_quorum", [*ELECTED[:5], say(2, "stored"), ELECTED[5]]),
+    "a leader by the votes of a former membership": ("election_quorum", [*FIVE, *elect(2, 2, 3)]),
+    "a leader that names no voters": ("election_quorum", [*JOINED, *elect(4, 2, 5)]),
+    "a leader that has never been a voter": ("config_change", [*JOINED, *elect(4, 2, 1, 2)]),
+    "a commit by the membership of a node that lags": (
+        "commit_quorum",
+        [*without(FIVE, "commit"), *append(4, B, 1, 2), say(1, "apply", index=4)],
+    ),
+    "a commit by a membership that the leader has left": (
+        "commit_quorum",
+        [*without(SHOWN_FOUR, "commit"), *append(3, B, 1, 2), say(1, "apply", index=3)],
+    ),
+    "a change that only the former voters commit": (
+        "commit_quorum",
+        [*JOINED, *append(2, joint([1, 4, 5], VOTERS), 1, 2), say(1, "commit", index=2)],
+    ),
+    "a change that nodes without entries are needed for": (
+        "commit_quorum",
+        [*JOINED[: len(APPLIED) + 2], *append(2, joint([1, 4, 5], VOTERS), 1, 2), say(1, "commit", index=2)],
+    ),
+    "a learner that counts": ("commit_quorum", [*JOINED, *append(2, B, 1, 4), say(1, "commit", index=2)]),
+    "a voter that is replaced in one step": ("one_change_at_a_time", [*JOINED, *append(2, config(1, 2, 4), 1)]),
+    "a joint membership without the old voters": ("one_change_at_a_time", [*JOINED, *append(2, joint([4, 5], [1, 2]), 1)]),
+    "a joint membership that is left for other voters": (
+        "one_change_at_a_time",
+        [*JOINED, *append(2, joint([1, 4, 5], VOTERS), 1, 2, 4), *append(3, config(4, 5), 1)],
+    ),
+    "an applied change of two voters": (
+        "one_change_at_a_time",
+        [*JOINED, *append(2, CHANGE, 1, 2), say(1, "config", voters=[1, 2, 3, 4, 5])],
+    ),
+    "two changes at once without roles": (
+        "one_change_at_a_time",
+        without([*APPLIED, *append(2, config(1, 2), 1), *append(3, config(1), 1)], "role"),
+    ),
+    "a restart with other voters": ("config_change", [*APPLIED, restart(2, voters=[2])]),
+    "a restart with an applied entry that no log has": ("state_machine_safety", [*APPLIED, restart(2, applied=2)]),
+    "a restart with an applied entry that no quorum has": (
+        "state_machine_safety",
+        [*APPLIED, *append(2, B, 1), restart(2, applied=2)],
+    ),
+    "figure 8 without commits": (
+        "commit_quorum",
+        [*ELECTED, *append(1, A, 1), *elect(1, 3, 2), *append(1, A, 2), say(1, "apply", index=1)],
     ),
     "a delayed append truncates": ("log_matching", [*ELECTED, *append(1, A, 1, 2), say(2, "append", index=1, entries=[])]),
     "a follower deletes what others know to be committed": (
@@ -122,9 +191,7 @@ BUGS = {
     "a response before its write": (
         "durable_state",
         [
-            *ELECTED[:5],
-            say(2, "stored"),
-            *ELECTED[5:],
+            *DEFERRED,
             *append(1, A, 1, 2),
             ACKNOWLEDGEMENT[0],
             restart(2, entries=[]),
@@ -162,14 +229,40 @@ FREEDOMS = {
     ],
     "a vote that cannot be named": [*APPLIED, restart(2, vote="?")],
     "an entry that is applied while its write is queued": [
-        *ELECTED[:5],
-        say(2, "stored"),
-        *ELECTED[5:],
+        *DEFERRED,
         *append(1, A, 1, 2),
+        say(1, "stored"),
         say(2, "stored"),
         say(3, "apply", index=1, **A),
         *append(1, A, 3),
     ],
+    "a commit without the leader's disk": [
+        *DEFERRED,
+        *append(1, A, 1, 2, 3),
+        say(2, "stored"),
+        say(3, "stored"),
+        say(1, "commit", index=1),
+    ],
+    "a leader without its own vote": [*ELECTED, say(3, "term", term=2), *elect(3, 2, 1, 2)[1:]],
+    "a sole voter that is leader before its vote is stored": [*ALONE, say(1, "stored")],
+    "a sole voter that commits a second one": [*ALONE, *append(1, config(1, 2), 1), say(1, "commit", index=1)],
+    "a commit by the membership of the leader": [*without(FIVE, "commit"), *append(4, B, 1, 4, 5), say(1, "apply", index=4)],
+    "a commit that is printed after the next membership": [
+        *SHOWN_FOUR[:-1],
+        *append(3, B, 1, 2),
+        SHOWN_FOUR[-1],
+        say(1, "commit", index=3),
+    ],
+    "voters that are replaced through joint memberships": [
+        *JOINED,
+        *append(2, joint([1, 4, 5], VOTERS), 1, 2, 4),
+        *append(3, joint([4], [1, 4, 5]), 1, 4),
+        *append(4, config(4), 1, 4),
+        say(1, "commit", index=4),
+    ],
+    "two learners at once": [*JOINED, *append(2, {"term": 1, "config": {"voters": VOTERS, "learners": [4, 5]}}, 1)],
+    "a leader whose removal is not committed": [*APPLIED, *append(2, config(2, 3), 1), *elect(1, 2, 2, 3)],
+    "a state machine that is ahead of its own log": [*SECOND, restart(3, vote="", entries=[], applied=2)],
     "a follower before its leader": [*ELECTED, *append(1, A, 2, 1)],
     "a no-op that is not applied": [
         *ELECTED,

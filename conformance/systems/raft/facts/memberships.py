@@ -1,0 +1,136 @@
+"""Which membership counts for an election or a commit, and which may follow which (Raft paper, section 6; thesis, chapter 4).
+
+One that an entry states in `config` counts from its append on. One that results from `changes` counts once the node shows it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature
+from kubeproof.conformance.systems.raft.facts.lines import Config
+from kubeproof.conformance.systems.raft.paper.cluster import NOBODY
+from kubeproof.conformance.systems.raft.trace.ledger import Membership
+from kubeproof.conformance.systems.raft.trace.log_trie import Log
+from kubeproof.conformance.systems.raft.trace.node import shown
+from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, ONE_CHANGE_AT_A_TIME
+from kubeproof.conformance.systems.raft.trace.violation import Violation
+
+# ---- which one counts
+
+
+def list_for_election(cluster: FactCluster, node: FactServer) -> list[Membership]:
+    """Return the memberships by which a candidate may count its votes, or none if the facts do not tell."""
+    options = [node.members]
+    if Config in cluster.hooks:
+        options.append(node.membership())
+    return _keep_known(cluster, options, node.log)
+
+
+def list_for_commit(cluster: FactCluster, entry: Log) -> list[Membership]:
+    """Return the memberships by which the leader that wrote an entry may count its holders, or none if the facts do not tell.
+
+    No other node's membership matters: a follower's may be older or newer.
+    """
+    segment = entry.segment
+    stated = cluster.declared_in(entry)
+    options = [stated or NOBODY]
+    if stated is None or Config in cluster.hooks:
+        for leader in _find_leaders(cluster, segment.term or 0):
+            options += leader.list_memberships_since(entry)
+    if stated is not None and entry.last in segment.changes and not stated.outgoing:
+        # A sole voter of hashicorp/raft commits the entry that adds a second one alone (appendConfigurationEntry).
+        for leader in _find_leaders(cluster, segment.term or 0):
+            alone = Membership((leader.id,), ())
+            if _find_membership(cluster, leader, entry.at(entry.last - 1)) == alone:
+                options.append(alone)
+    # The leader may have appended the next change meanwhile. The one after that has to wait for this entry's commit.
+    for index, _ in Log(segment, segment.last).changes_after(entry.last)[:1]:
+        options.append(cluster.declared.get(Log(segment, index), NOBODY))
+    return _keep_known(cluster, options, entry)
+
+
+def _find_leaders(cluster: FactCluster, term: int) -> Iterable[FactServer]:
+    """Return the leader of a term or, without a fact about it, the nodes that may have been elected."""
+    if reign := cluster.reigns.get(term):
+        return (cluster.nodes[reign.leader],)
+    candidates = [each for each in cluster.nodes.values() if cluster.vote_of(each.id, term) == each.id]
+    return candidates or cluster.nodes.values()
+
+
+def _keep_known(cluster: FactCluster, options: list[Membership], log: Log) -> list[Membership]:
+    """A node that names no voters has those with which the others have started, until an entry changes them."""
+    known = [each for each in options if each != NOBODY]
+    if known or log.last_change():
+        return known
+    return [each.first_members for each in cluster.nodes.values() if each.first_members != NOBODY]
+
+
+def require_voter(cluster: FactCluster, node: FactServer) -> None:
+    """A leader is a voter, or was one before the last change, which may need it to be committed (Raft thesis, 4.2.2)."""
+    change = node.log.last_change()
+    if change and Config not in cluster.hooks and cluster.declared_in(node.log) is None:
+        return
+    options = [*list_for_election(cluster, node), *node.list_memberships_since(node.log)]
+    if change > node.commit:
+        options.append(_find_membership(cluster, node, node.log.at(change - 1)))
+    voters = {voter for each in options for half in each for voter in half}
+    if voters and node.id not in voters:
+        reason = f"it becomes leader, but is none of the voters {shown(*options[0])}"
+        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.last_append(),))
+
+
+def _find_membership(cluster: FactCluster, node: FactServer, log: Log) -> Membership:
+    """Return the membership at the end of a part of the node's log, or NOBODY if it is not known."""
+    if log.last_change():
+        return cluster.membership_after(log) or NOBODY
+    return node.first_members
+
+
+# ---- which one follows
+
+
+def can_follow(old: Membership, new: Membership) -> bool:
+    """Return whether a change adds or removes at most one voter, or keeps one set of voters as a half of a joint membership.
+
+    Only then does every quorum of the one membership overlap every quorum of the other.
+    """
+    if old.outgoing or new.outgoing:
+        return any(half and half in new for half in old)
+    return len({*old.voters} ^ {*new.voters}) <= 1
+
+
+def require_entry_follows(cluster: FactCluster, node: FactServer, before: Log, new: Membership) -> None:
+    """The membership that an entry states can follow that of the log before it. Raises Premature."""
+    _require_succession(cluster, node, _find_membership(cluster, node, before), new)
+
+
+def require_shown_follows(cluster: FactCluster, node: FactServer, new: Membership) -> None:
+    """The membership that a node takes can follow its present one. Raises Premature."""
+    # A snapshot may take a follower to any membership that another node has had.
+    is_restored = node.role != "StateLeader" and new in cluster.known_memberships
+    if not is_restored and not cluster.is_bootstrap(node.log):
+        _require_succession(cluster, node, node.membership(), new)
+
+
+def _require_succession(cluster: FactCluster, node: FactServer, old: Membership, new: Membership) -> None:
+    if old == NOBODY:
+        return
+    cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
+    if can_follow(old, new):
+        return
+    reason = (
+        f"it changes the voters from {shown(*old)} to {shown(*new)} in one step: "
+        "expected a change of one voter, or a joint membership that has the old voters as one half"
+    )
+    violation = Violation(ONE_CHANGE_AT_A_TIME, node.id, reason)
+    raise Premature(f"the changes that lead to the voters {shown(*new)}", lambda _: violation)
+
+
+def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membership) -> None:
+    """A node restarts with voters that the cluster has had. A crash may have taken the fact about the result of `changes`."""
+    if NOBODY in (own, node.membership()) or own in cluster.known_memberships:
+        return
+    if not log.last_change() or cluster.declared_in(log) is not None:
+        reason = f"it restarts with the voters {shown(*own)} instead of {shown(*node.members)}, and no entry has changed them so"
+        raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.last_append(),))
