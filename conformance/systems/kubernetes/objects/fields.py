@@ -6,18 +6,25 @@ import re
 from collections.abc import Mapping
 from datetime import datetime
 from fractions import Fraction
+from functools import lru_cache
 from math import ceil, floor
 from typing import Any
 
 Object = dict[str, Any]
 ZONE = "topology.kubernetes.io/zone"
-UNITS: dict[str, int | Fraction] = {"": 1, "m": Fraction(1, 1000), "Mi": 2**20, "Gi": 2**30}
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+
+_QUANTITY = re.compile(r"([+-]?(?:\d{1,30}\.?\d{0,30}|\.\d{1,30}))(?:[eE]([+-]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)")
+_FACTORS = {suffix: Fraction(1000) ** power for power, suffix in enumerate(["n", "u", "m", None, *"kMGTPE"], -3)}
+_FACTORS |= {f"{letter}i": Fraction(1024) ** power for power, letter in enumerate("KMGTPE", 1)}
 
 
 def at(value: Any, *path: str) -> Any:
-    """Return a nested field, or None if it is absent."""
+    """Return a nested field, or None if it is absent. In a custom object any value may stand on the way."""
     for field in path:
-        value = value.get(field) if value else None
+        if not isinstance(value, dict):
+            return None
+        value = value.get(field)
     return value
 
 
@@ -48,7 +55,7 @@ def labels(value: Object | None) -> dict[str, str]:
 
 def owners(value: Object | None) -> list[Object]:
     """Return the owner references of an object."""
-    return items(value, "metadata", "ownerReferences")
+    return (value["metadata"].get("ownerReferences") or []) if value else []
 
 
 def finalizers(value: Object | None) -> list[str]:
@@ -58,17 +65,24 @@ def finalizers(value: Object | None) -> list[str]:
 
 def controller(value: Object | None) -> str:
     """Return the UID of the owner that controls an object, or ""."""
-    return next((owner["uid"] for owner in owners(value) if owner.get("controller")), "")
+    for owner in owners(value):
+        if owner.get("controller"):
+            return str(owner["uid"])
+    return ""
 
 
 def is_deleted(value: Object | None) -> bool:
     """Whether an object is absent, or has a deletion timestamp."""
-    return value is None or "deletionTimestamp" in value["metadata"]
+    return value is None or value["metadata"].get("deletionTimestamp") is not None
 
 
 def condition(value: Object | None, type_: str) -> Object:
     """Return a condition of an object, which is empty if it is absent."""
-    return next((found for found in items(value, "status", "conditions") if found["type"] == type_), {})
+    conditions: list[Object] = items(value, "status", "conditions")
+    for found in conditions:
+        if found.get("type") == type_:
+            return found
+    return {}
 
 
 def has(value: Object | None, type_: str) -> bool:
@@ -78,7 +92,9 @@ def has(value: Object | None, type_: str) -> bool:
 
 def node_of(pod: Object | None) -> str:
     """Return the node to which a pod is bound, or ""."""
-    return at(pod, "spec", "nodeName") or ""
+    spec = pod.get("spec") if pod else None
+    node = spec.get("nodeName") if isinstance(spec, dict) else None
+    return node if isinstance(node, str) else ""
 
 
 def has_ended(pod: Object) -> bool:
@@ -99,7 +115,10 @@ def is_healthy(pod: Object | None) -> bool:
 def is_available(pod: Object | None, workload: Object, now: float) -> bool:
     """Whether a pod has been healthy for the minReadySeconds of its workload."""
     least_s = workload["spec"].get("minReadySeconds")
-    return is_healthy(pod) and (not least_s or seconds(condition(pod, "Ready")["lastTransitionTime"]) + least_s <= now)
+    if not least_s:
+        return is_healthy(pod)
+    since = condition(pod, "Ready").get("lastTransitionTime")
+    return is_healthy(pod) and since is not None and seconds(since) + least_s <= now
 
 
 def image(pod: Object) -> str:
@@ -114,11 +133,13 @@ def claims(pod: Object) -> list[str]:
     return [claim for volume in volumes if (claim := at(volume, "persistentVolumeClaim", "claimName"))] + ephemeral
 
 
-def amount(quantity: str | None) -> Fraction:
-    """Return the value of a quantity. An absent one is 0."""
-    found = re.fullmatch(r"(\d+)(\D*)", quantity or "0")
-    assert found is not None, quantity
-    return Fraction(int(found[1]) * UNITS[found[2]])
+@lru_cache(maxsize=4096)
+def amount(quantity: str | float | None) -> Fraction:
+    """Return the value of a quantity such as 500m, 1.5Gi or 1e3. An absent one is 0. Raises ValueError."""
+    found = _QUANTITY.fullmatch(str(quantity or 0))
+    if found is None:
+        raise ValueError(f"expected a quantity such as 500m or 2Gi, got {quantity!r}")
+    return Fraction(found[1]) * Fraction(10) ** int(found[2] or 0) * _FACTORS[found[3]]
 
 
 def pods_of(limit: int | str, total: int, *, rounds_up: bool) -> int:
@@ -129,39 +150,70 @@ def pods_of(limit: int | str, total: int, *, rounds_up: bool) -> int:
     return ceil(share) if rounds_up else floor(share)
 
 
+@lru_cache(maxsize=4096)
 def seconds(timestamp: str) -> float:
     """Return a time in seconds since 1970."""
     return datetime.fromisoformat(timestamp).timestamp()
 
 
 def selects(selector: Object | None, given: Mapping[str, str]) -> bool:
-    """Whether a label selector, or a term of a node selector, matches labels. An absent selector matches nothing."""
-    if selector is None:
+    """Whether a label selector matches labels. An absent selector matches nothing, and an empty one everything."""
+    if selector is None or not (selector.get("matchLabels") or {}).items() <= given.items():
         return False
-    has_labels = (selector.get("matchLabels") or {}).items() <= given.items()
-    return has_labels and all(_meets(requirement, given) for requirement in items(selector, "matchExpressions"))
+    requirements = selector.get("matchExpressions")
+    return not requirements or all(meets(requirement, given) for requirement in requirements)
 
 
-def _meets(requirement: Object, given: Mapping[str, str]) -> bool:
-    value, values = given.get(requirement["key"]), items(requirement, "values")
-    match requirement["operator"]:
-        case "Gt":
-            return value is not None and int(value) > int(values[0])
-        case "Lt":
-            return value is not None and int(value) < int(values[0])
-    outcomes = {"In": value in values, "NotIn": value not in values, "Exists": value is not None, "DoesNotExist": value is None}
-    return outcomes[requirement["operator"]]
+def meets(requirement: Object, given: Mapping[str, str]) -> bool:
+    """Whether labels or fields meet one requirement of a selector."""
+    operator, value = requirement["operator"], given.get(requirement["key"])
+    if operator in ("Exists", "DoesNotExist"):
+        return (value is not None) == (operator == "Exists")
+    values = items(requirement, "values")
+    if operator in ("In", "NotIn"):
+        return (value in values) == (operator == "In")
+    return len(values) == 1 and _compares(value, operator, values[0])
+
+
+def _compares(value: str | None, operator: str, bound: str | None) -> bool:
+    """Whether a value is greater ("Gt") or less ("Lt") than a bound. Only integers are either."""
+    try:
+        difference = int(value or "") - int(bound or "")
+    except ValueError:
+        return False
+    return difference > 0 if operator == "Gt" else difference < 0
+
+
+def is_among(node: Object, selector: Object | None) -> bool:
+    """Whether a term of a node selector matches a node. An absent selector matches all nodes, and an empty term none."""
+    if selector is None:
+        return True
+    for term in items(selector, "nodeSelectorTerms"):
+        outcomes = [meets(requirement, labels(node)) for requirement in items(term, "matchExpressions")]
+        outcomes += [meets(requirement, {"metadata.name": name(node)}) for requirement in items(term, "matchFields")]
+        if outcomes and all(outcomes):
+            return True
+    return False
+
+
+def selects_node(pod: Object, node: Object) -> bool:
+    """Whether the node selector and the required node affinity of a pod or a template match a node."""
+    has_labels = selects({"matchLabels": at(pod, "spec", "nodeSelector")}, labels(node))
+    return has_labels and is_among(node, at(pod, "spec", "affinity", "nodeAffinity", REQUIRED))
 
 
 def tolerations(pod: Object, taint: Object) -> list[Object]:
-    """Return the tolerations of a pod that match a taint."""
-    return [
-        toleration
-        for toleration in items(pod, "spec", "tolerations")
-        if toleration.get("key", taint["key"]) == taint["key"]
-        and toleration.get("effect", taint["effect"]) == taint["effect"]
-        and (toleration.get("operator") == "Exists" or toleration.get("value") == taint.get("value"))
-    ]
+    """Return the tolerations of a pod or a template that match a taint."""
+    return [toleration for toleration in items(pod, "spec", "tolerations") if _tolerates(toleration, taint)]
+
+
+def _tolerates(toleration: Object, taint: Object) -> bool:
+    if toleration.get("key") not in (None, "", taint["key"]) or toleration.get("effect") not in (None, "", taint["effect"]):
+        return False
+    operator = toleration.get("operator")
+    if operator in ("Gt", "Lt"):
+        return _compares(taint.get("value"), operator, toleration.get("value"))
+    return operator == "Exists" or (toleration.get("value") or "") == (taint.get("value") or "")
 
 
 def taints(node: Object | None, *effects: str) -> list[Object]:
