@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from random import Random
 from typing import TypeVar
 
@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.store import Server, StoreError
+from kubeproof.impl.store.records import Event
 from kubeproof.impl.store.requests import Request as StoreRequest
 from kubeproof.impl.store.requests import Response as StoreResponse
 
@@ -23,7 +24,10 @@ Result = TypeVar("Result")
 
 
 class Alone:
-    """A control plane without controllers. `now` returns the time as metadata shows it. It answers as the real server does."""
+    """A control plane without controllers. `now` returns the time as metadata shows it. It responds as the real server does.
+
+    A subclass may override the hooks `before_access`, `after_write` and `update_caches`.
+    """
 
     def __init__(
         self,
@@ -33,11 +37,18 @@ class Alone:
         bugs: Bugs = AS_RELEASED,
         libraries: Libraries | None = None,
         access: Access = OPEN,
+        *,
+        bootstraps: bool = True,
     ) -> None:
         self._now, self._random, self._bugs, self._libraries = now, random, bugs, libraries
         self._access = access
         self.store = store or Server.alone()
         self.restart()
+        if bootstraps:
+            self.bootstrap()
+
+    def bootstrap(self) -> None:
+        """Create the objects that every cluster has."""
         self.run(bootstrap(self.api, self.context()))
 
     def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
@@ -58,10 +69,25 @@ class Alone:
 
     def run(self, operation: storage.Operation[Result]) -> Result:
         """Run an operation on the store."""
-        return storage.run(operation, self._answer)
+        return storage.run(operation, self.access_store)
 
-    def _answer(self, request: StoreRequest) -> StoreResponse | StoreError:
+    def before_access(self, request: StoreRequest) -> StoreResponse | StoreError | None:  # noqa: ARG002
+        """Return what an operation gets instead of the response of the store, or None to let it access the store."""
+        return None
+
+    def after_write(self, events: Sequence[Event]) -> None:
+        """Take the events of a write, before the operation resumes."""
+        self.update_caches(events)
+
+    def update_caches(self, events: Sequence[Event]) -> None:
+        """Deliver events to the watch caches."""
+        self.api.caches.observe(events, self.store.store.revision)
+
+    def access_store(self, request: StoreRequest) -> StoreResponse | StoreError:
+        """Send a request to the store, with the hooks."""
+        if (replacement := self.before_access(request)) is not None:
+            return replacement
         applied = self.store.do(request, 0)
         if applied.events:
-            self.api.caches.observe(applied.events, self.store.store.revision)
+            self.after_write(applied.events)
         return applied.answer
