@@ -35,6 +35,9 @@ _ADVICE = {
         "client-go does not allow this. Give all candidates the same lease duration, and find out who has edited the Lease."
     ),
     "lease_transitions_counted": "client-go does not allow this. Find out who else writes this Lease.",
+    "watch_makes_progress": (
+        "Kubernetes sets no deadline, but the clients of this watch act on a stale cache. Restart its API server."
+    ),
     "unique_cluster_ip": "Kubernetes does not allow this. Create one of the Services again.",
     "election_safety": (
         "Raft does not allow this: a member was started with --force-new-cluster or peers.json while the others were running. "

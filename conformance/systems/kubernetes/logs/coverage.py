@@ -25,6 +25,7 @@ class Coverage:
         self.namespaces: dict[int, str] = {}
         self.selective: dict[str, list[Stream]] = defaultdict(list)
         """By resource, the streams whose selectors are known."""
+        self.opened: dict[int, Stream] = {}
         self._spans: dict[Scope, list[Span]] = {}
         self._merged: dict[Scope, list[Span]] = {}
         self._ahead: dict[Scope, list[Span]] = {}
@@ -32,6 +33,7 @@ class Coverage:
 
     def add(self, stream: Stream) -> None:
         """Take a stream that has been read to its end."""
+        self.opened[stream.number] = stream
         self.namespaces[stream.number] = stream.namespace
         if (spans := stream.all_spans()) and stream.selectors:
             self.selective[stream.resource].append(stream)

@@ -49,7 +49,7 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     """A version of the object `name`, which is NAMESPACE/NAME.
 
     `content` is its JSON, if the line has it, and `form` the apiVersion of that. `request` is a write, or a read of the latest
-    state. The version was still the latest at the revision `until`. In a watch with a selector it `follows` that version.
+    state. The version was still the latest at the revision `until`. A stream that may have a selector has it in its `leg`.
     """
 
     at: int
@@ -64,7 +64,7 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     request: Request | None = None
     until: int = 0
     stream: int = NO_STREAM
-    follows: int = 0
+    leg: int | None = None
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):

@@ -78,8 +78,8 @@ class Version(Struct, gc=False, eq=False):
     witness: Sighting | None = None
     """A sighting that is not the response to a write."""
     streams: tuple[int, ...] = ()
-    follows: int = 0
-    """The previous version that a watch with a selector has delivered."""
+    holders: tuple[tuple[int, int], ...] = ()
+    """The streams that may have a selector and have the object in this version, each with its leg."""
     object: Object | None = None
     before: Version | None = None
     """The previous known version under this name, which may be of an earlier object."""

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts import (
     DELETED,
     ETCD,
+    LIST,
     NO_ACTOR,
     NO_STREAM,
     PARTIAL,
@@ -118,8 +119,10 @@ class Judge:
         else:
             version.witness = version.witness or sighting
             if sighting.stream != NO_STREAM:
-                version.streams += (sighting.stream,)
-                version.follows = version.follows or sighting.follows
+                if sighting.source != LIST:
+                    version.streams += (sighting.stream,)
+                if sighting.leg is not None and not sighting.change & DELETED:
+                    version.holders += ((sighting.stream, sighting.leg),)
             if sighting.until > version.until:
                 version.until, version.listed = sighting.until, sighting
         if request is None:

@@ -61,8 +61,8 @@ PROPERTIES = (
     ),
     Property(
         "watch_bookmark",
-        "A bookmark comes after all changes up to its resourceVersion.",
-        "events after bookmarks",
+        "A bookmark comes after all changes up to its resourceVersion, and never goes back.",
+        "bookmarks, and other events of their watches",
         ("watch", "send_progress", "synced"),
         needs_order=False,
     ),
@@ -188,6 +188,11 @@ PROPERTIES = (
         "rejected_write_has_no_effect",
         "A write that a server has rejected, or a dry run, changes nothing.",
         "rejected writes, a recorded watch of their objects, and the audit logs of all API servers",
+    ),
+    Property(
+        "watch_makes_progress",
+        "A watch does not stay open and silent for good while other watches of its server deliver later changes.",
+        "watches of two resources of one server that are recorded for more than 10 s, up to their end",
     ),
 )
 """In the order in which violations are reported: a cause before what may follow from it."""

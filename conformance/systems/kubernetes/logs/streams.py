@@ -14,6 +14,7 @@ EVERYTHING = "*"
 """The resource of a stream of etcd."""
 PRINTED = "PRINTED"
 """The type of an event that kubectl has printed without its type."""
+BOOKMARK = "BOOKMARK"
 
 
 class Span(NamedTuple):
@@ -37,6 +38,7 @@ class Stream:
 
     `latest`, `bookmarked` and `resumed` are the greatest versions of its events, of its bookmarks, and from which its watch has
     continued. `objects` and `removed` have the last event of each name. It `is_listed` while `objects` has all that exist.
+    A leg is a part of it without a restart or a missing line; `leg_ends` has the version that each has reached.
     """
 
     def __init__(self, number: int, name: str, resource: str, shows_all: bool, check: Check) -> None:
@@ -49,9 +51,15 @@ class Stream:
         self.objects: dict[tuple[str, str], Delivered] = {}
         self.removed: dict[tuple[str, str], Delivered] = {}
         self.spans: list[Span] = []
+        self.leg_ends: list[int] = []
+        self.silent_since: float | None = None
+        self.overdue: Delivered | None = None
+        """What other watches of its server had delivered long before it was closed; version 0 if it was not silent."""
         self.begin = self.latest = self.bookmarked = self.resumed = 0
         self.bookmark_place = self.latest_place = 0
         self.is_listed = False
+        self.is_initial = True
+        """Whether no line is missing since a watch started without a version."""
         self.is_sorted = False
         """Whether all events are in order from now on. A watch may begin with the present objects, in any order."""
 
@@ -59,6 +67,16 @@ class Stream:
     def namespace(self) -> str:
         """The namespace to which the stream is limited, if it is."""
         return self.declared_namespace or likely_namespace(self.resource, self._namespaces)
+
+    @property
+    def reached(self) -> int:
+        """The version from which a client would resume."""
+        return max(self.latest, self.bookmarked, self.resumed)
+
+    @property
+    def leg(self) -> int | None:
+        """The number of the current leg. Only streams that may have a selector need it."""
+        return None if self.shows_all else len(self.leg_ends)
 
     def selects(self, name: str, content: bytes) -> bool | None:
         """Whether an object is one of those that the recording says the stream has; None if that cannot be told."""
@@ -75,11 +93,14 @@ class Stream:
         self.begin = self.latest = self.resumed = version
         self.bookmarked = self.bookmark_place = self.latest_place = 0
         self.is_sorted, self.is_listed = version > 0, items is not None
+        self.is_initial = not version
 
     def interrupt(self) -> None:
         """The recording lacks a line, which may have been of this stream."""
         self._end_span()
-        self.begin, self.is_listed = 0, False
+        self.begin = 0
+        self.is_listed = self.is_initial = False
+        self.silent_since = self.overdue = None
         self.objects, self.removed = {}, {}
 
     def resume(self, version: int) -> None:
@@ -90,10 +111,12 @@ class Stream:
             self.resumed, self.is_sorted = version, True
             self.begin = self.begin or version
 
-    def bookmark(self, version: int, place: int) -> None:
+    def bookmark(self, event: Sighting) -> None:
         """All changes up to a version have been delivered."""
-        if version > self.bookmarked:
-            self.bookmarked, self.bookmark_place = version, place
+        self._check(self, BOOKMARK, event)
+        if event.at > self.bookmarked:
+            self.bookmarked, self.bookmark_place = event.at, event.place
+        self.begin = self.begin or event.at
         self.is_sorted = True
 
     def last_of(self, event: Sighting) -> Delivered | None:
@@ -127,7 +150,8 @@ class Stream:
             self._namespaces.update(name.partition("/")[0] for name in names)
 
     def _end_span(self) -> None:
-        end = max(self.latest, self.bookmarked, self.resumed)
+        end = self.reached
+        self.leg_ends.append(end)
         if self.begin and end > self.begin:
             self.spans.append(Span(self.begin, end, self.number))
             self.begin = end

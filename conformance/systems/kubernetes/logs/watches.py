@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
@@ -21,11 +22,14 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import (
     version_of,
 )
 from kubeproof.conformance.systems.kubernetes.logs.reading import Context, document_in, form_of, items_in, listed
-from kubeproof.conformance.systems.kubernetes.logs.streams import PRINTED, Stream, likely_namespace
+from kubeproof.conformance.systems.kubernetes.logs.silence import Silences
+from kubeproof.conformance.systems.kubernetes.logs.streams import BOOKMARK, PRINTED, Stream, likely_namespace
 
 CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
 SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
 """With a selector, an object is ADDED when it begins to match and DELETED when it ceases to."""
+END_OF_LIST = b'"k8s.io/initial-events-end"'
+"""The annotation of the bookmark that follows the objects of a streaming list."""
 
 
 class WatchLine(Fields, frozen=True):
@@ -58,31 +62,48 @@ class WatchReader:
         self._clock = context.clocks.add()
         self._streams = context.streams
         self._open: dict[str, Stream] = {}
+        self._silences: dict[str, Silences] = defaultdict(Silences)
+        """By server."""
         self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
         """By stream, the version, the last page and the items of a list that goes on in later lines."""
 
     def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
         """The facts in a line."""
-        if line.kind not in ("EVENT", "LIST", "WATCH"):
-            return ()
         stream = self._open.get(line.stream)
         if stream is None:
+            if line.kind not in ("EVENT", "LIST", "WATCH"):
+                return ()
             if "/" not in line.stream:
                 raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
             stream = self._open[line.stream] = self._streams.open(line.stream, line.stream.split("/")[1])
         if line.label_selector or line.field_selector:
             stream.shows_all, stream.selectors = False, (line.label_selector, line.field_selector)
         stream.declared_namespace = line.namespace or stream.declared_namespace
+        reached = stream.reached
+        found: Sequence[Fact] = ()
         if line.kind == "EVENT":
-            return _event(stream, place, line.type, bytes(line.object), facts.REDUCED * line.reduced)
-        version = version_of(line.resource_version or "")
-        if line.kind == "LIST":
-            return self._list(stream, place, line, version)
-        stream.resume(version)
-        return ()
+            found = _event(stream, place, line.type, bytes(line.object), facts.REDUCED * line.reduced)
+        elif line.kind == "LIST":
+            found = self._list(stream, place, line)
+        elif line.kind == "WATCH":
+            stream.resume(version_of(line.resource_version or ""))
+        if line.t:
+            self._note_time(stream, place, line, line.t.timestamp(), reached)
+        return found
 
-    def _list(self, stream: Stream, place: int, line: WatchLine, version: int) -> Sequence[Fact]:
-        if not version:
+    def _note_time(self, stream: Stream, place: int, line: WatchLine, time: float, reached: int) -> None:
+        silences = self._silences[line.stream.partition("/")[0]]
+        if stream.reached != reached:
+            silences.note_progress(stream, time, place)
+        if line.kind == "WATCH":
+            silences.note_start(stream, time)
+        elif line.kind == "CLOSE":
+            silences.note_end(stream, time)
+        elif "ERROR" in line.kind or line.type == "ERROR":  # the client knows that its watch has failed
+            stream.silent_since = stream.overdue = None
+
+    def _list(self, stream: Stream, place: int, line: WatchLine) -> Sequence[Fact]:
+        if not (version := version_of(line.resource_version or "")):
             raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
         begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
         if line.page == 1:
@@ -99,6 +120,9 @@ class WatchReader:
             self._begun[line.stream] = version, line.page, items
             return ()
         stream.restart(version, items)
+        if stream.leg is not None:
+            for item in items:
+                item.stream, item.leg = stream.number, stream.leg
         scope = Scope("", line.label_selector, line.field_selector)
         listing = Listing(
             version, place, stream.resource, None, scope, oldest=version_of(line.wanted or ""), stream=stream.number
@@ -175,17 +199,16 @@ class StreamReader:
             return _printed_items(document, place)
         if document.kind == "Status":
             return ()
-        events = _event(self._stream, place, PRINTED, content)
-        for event in events:
-            # kubectl prints an object that leaves the watch once more, with the version at which it has left.
-            digest = hash(content.replace(b'"%d"' % event.at, b""))
-            if self._printed.pop(event.uid, None) == digest:
-                event.change, event.content = facts.LEFT, b""
-            else:
-                self._printed[event.uid] = digest
-            if document.metadata.is_final:
-                event.change |= facts.DELETED
-        return events
+        event = _change(self._stream, place, PRINTED, document, content)
+        # kubectl prints an object that leaves the watch once more, with the version at which it has left.
+        digest = hash(content.replace(b'"%d"' % event.at, b""))
+        if self._printed.pop(event.uid, None) == digest:
+            event.change, event.content = facts.LEFT, b""
+        else:
+            self._printed[event.uid] = digest
+        if document.metadata.is_final:
+            event.change |= facts.DELETED
+        return (event,)
 
 
 def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
@@ -217,31 +240,44 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
         raise Incomplete("the last object is truncated and was skipped")
 
 
-def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Sighting]:
+def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Fact]:
     if type_ == "ERROR":
         return ()
-    if type_ not in SELECTED_CHANGES and type_ != "BOOKMARK":
+    if type_ not in SELECTED_CHANGES and type_ != BOOKMARK:
         raise Malformed(place, f"type: expected ADDED, MODIFIED, DELETED, BOOKMARK or ERROR, got {type_!r}")
     document = document_in("object", content or b"{}", place)
-    metadata = document.metadata
-    if not (at := version_of(metadata.resource_version)):
-        raise Malformed(place, f"object.metadata.resourceVersion: expected a number, got {metadata.resource_version!r}")
-    if type_ == "BOOKMARK":
-        stream.bookmark(at, place)
+    if type_ != BOOKMARK:
+        return (_change(stream, place, type_, document, content, form),)
+    at = _require_version(document, place)
+    ends_list = END_OF_LIST in content and stream.is_initial and not stream.is_sorted
+    stream.bookmark(Sighting(at, place, facts.WATCH, 0, stream.resource, ""))
+    stream.is_listed = stream.is_listed or ends_list
+    if not (ends_list and stream.resource):  # nothing says what a plain stream has selected
         return ()
+    items = [Sighting(last.at, last.place, facts.LIST, facts.PRESENT, *key, last.uid) for key, last in stream.objects.items()]
+    return listed(Listing(at, place, stream.resource, None, Scope("", *stream.selectors or ()), stream=stream.number), items)
+
+
+def _require_version(document: Document, place: int) -> int:
+    text = document.metadata.resource_version
+    if not (at := version_of(text)):
+        raise Malformed(place, f"object.metadata.resourceVersion: expected a number, got {text!r}")
+    return at
+
+
+def _change(stream: Stream, place: int, type_: str, document: Document, content: bytes, form: str = "") -> Sighting:
+    metadata = document.metadata
+    at = _require_version(document, place)
     resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
     name, form = f"{metadata.namespace}/{metadata.name}", form or form_of(document)
-    event = Sighting(
-        at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form, stream=stream.number
-    )
+    event = Sighting(at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form)
+    event.stream, event.leg = stream.number, stream.leg
     if stream.shows_all and (stream.is_sorted or type_ != "ADDED"):
         event.change = CHANGES.get(type_, event.change)
     elif type_ == "DELETED":
         event.content = b""  # it is the previous state, whatever the change was
-    elif type_ == "MODIFIED" and (last := stream.objects.get((resource, name))):
-        event.follows = last.at
     stream.take(type_, event)
-    return (event,)
+    return event
 
 
 def _resource_in(stream: Stream, api_version: str) -> str:

@@ -3,7 +3,7 @@
 from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import Addresses
 from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import Bindings
 from kubeproof.conformance.systems.kubernetes.logs.rules.capacity import Capacity
-from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import Completeness
+from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import Completeness, Progress
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import Elections
 from kubeproof.conformance.systems.kubernetes.logs.rules.events import Events
 from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import Evictions
@@ -22,6 +22,7 @@ RULES: tuple[type[Rule], ...] = (
     Revisions,
     Succession,
     Completeness,
+    Progress,
     Existence,
     Lists,
     Rejections,

@@ -1,11 +1,14 @@
-"""Every version is in each watch that goes on across its revision."""
+"""Every version is in each watch that goes on across its revision, and no watch falls silent."""
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD
+from functools import cached_property
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD, PARTIAL
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.silence import SILENCE_S
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream
 
 
@@ -22,9 +25,9 @@ class Completeness(Rule):
         return bool(self._coverage.namespaces)
 
     def changed(self, version: Version, _known: Version | None) -> None:
-        life, before, follows = version.life, version.before, version.follows
-        if follows and before is not None and before.at > follows:
-            self._report(before, "the watch", version.place)
+        life = version.life
+        if version.before is not None and version.before.holders:
+            self._check_held(version, version.before)
         if unseen := self._unseen.pop((life.resource, life.name), None):
             self._decide(*unseen, version)
         for stream in self._coverage.selective.get(life.resource, ()):
@@ -50,11 +53,20 @@ class Completeness(Rule):
             self._decide(version, missing, None)
 
     def _check_selected(self, version: Version, stream: Stream) -> None:
-        if version.object is None or not version.exists or not any(span.begin < version.at <= span.end for span in stream.spans):
+        if not any(span.begin < version.at <= span.end for span in stream.spans) or not _matches(stream, version):
             return
-        if stream.selects(version.life.name, version.fullest.content):
-            self.checked("watch_reliable")
-            if stream.number not in version.streams:
+        self.checked("watch_reliable")
+        if stream.number not in version.streams:
+            self._report(version, stream.name, version.place)
+        elif stream.number not in dict(version.holders):
+            reason = f"{stream.name} delivers {version.what} as DELETED at resourceVersion {version.at}, but it still matches"
+            self.violated("watch_reliable", reason, (version.place, "it exists and matches the selectors"))
+
+    def _check_held(self, version: Version, before: Version) -> None:
+        """Whatever its selector, a watch that has an object delivers its next change: as MODIFIED, or else as DELETED."""
+        for number, leg in before.holders:
+            stream = self._coverage.opened.get(number)
+            if stream is not None and version.at <= stream.leg_ends[leg] and number not in version.streams:
                 self._report(version, stream.name, version.place)
 
     def _decide(self, version: Version, missing: str, next_: Version | None) -> None:
@@ -68,3 +80,47 @@ class Completeness(Rule):
         what = f"{version.what} at resourceVersion {version.at}"
         lines = {kept: "the store has kept it", version.first.place: what}
         self.violated("watch_reliable", f"missing in {missing}: {what}", *lines.items())
+
+
+class Progress(Rule):
+    """A watch that catches up, or that is replaced by a new list, was only delayed."""
+
+    @property
+    def applies(self) -> bool:
+        return any(stream.overdue for stream in self.history.coverage.opened.values())
+
+    @cached_property
+    def _silent(self) -> list[Stream]:
+        return [each for each in self.history.coverage.opened.values() if each.overdue and each.overdue.at > each.reached]
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        for stream in self._silent:
+            if stream.overdue and stream.reached < version.at <= stream.overdue.at and _is_due(stream, version):
+                self.violated(
+                    "watch_makes_progress",
+                    f"{stream.name} stays open at resourceVersion {stream.reached} and never delivers {version.what} at "
+                    f"{version.at}, while other watches of its server go on for more than {SILENCE_S:g} s",
+                    (stream.overdue.place, f"another watch has reached resourceVersion {stream.overdue.at}"),
+                    (version.place, f"{version.what} changes"),
+                )
+                stream.overdue = None
+
+    def end(self) -> None:
+        if self.applies:
+            self.checked("watch_makes_progress")
+
+
+def _matches(stream: Stream, version: Version) -> bool:
+    """Whether a version certainly matches the selectors of a stream."""
+    sighting = version.fullest
+    return version.exists and sighting.form != PARTIAL and bool(stream.selects(sighting.name, sighting.content))
+
+
+def _is_due(stream: Stream, version: Version) -> bool:
+    """Whether a stream must deliver the first change after those that it has."""
+    life = version.life
+    if life.resource != stream.resource:
+        return False
+    if stream.shows_all:
+        return stream.namespace in ("", life.name.partition("/")[0])
+    return (life.resource, life.name) in stream.objects or _matches(stream, version)

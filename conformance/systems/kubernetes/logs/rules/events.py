@@ -5,11 +5,14 @@ from __future__ import annotations
 from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import described
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
-from kubeproof.conformance.systems.kubernetes.logs.streams import PRINTED, Delivered, Stream
+from kubeproof.conformance.systems.kubernetes.logs.streams import BOOKMARK, PRINTED, Delivered, Stream
 
 
 class Events(Rule):
     def streamed(self, stream: Stream, type_: str, event: Sighting) -> None:
+        if type_ == BOOKMARK:
+            self._check_bookmark(stream, event)
+            return
         last = stream.last_of(event)
         if stream.latest_place or last:
             self.checked("watch_unique")
@@ -25,6 +28,16 @@ class Events(Rule):
             self.violated("watch_reliable", reason, _line(type_, event))
         if type_ not in (PRINTED, "PUT"):
             self._check_type(stream, type_, event, last)
+
+    def _check_bookmark(self, stream: Stream, bookmark: Sighting) -> None:
+        """A client resumes from a bookmark, so one that goes back makes it receive changes again."""
+        if stream.reached:
+            self.checked("watch_bookmark")
+        if bookmark.at < stream.reached:
+            reason = f"{stream.name} delivers a bookmark at resourceVersion {bookmark.at} after it has reached {stream.reached}"
+            place = stream.bookmark_place if stream.bookmarked > stream.latest else stream.latest_place
+            earlier = [(place, "an earlier event")] if place else []
+            self.violated("watch_bookmark", reason, *earlier, _line(BOOKMARK, bookmark))
 
     def _check_order(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
         if stream.bookmark_place:

@@ -116,7 +116,11 @@ class Logs:
         """All watches have delivered everything."""
         for stream in self.streams():
             object_ = {"metadata": {"resourceVersion": str(self.revision)}}
-            self.watches.append({"kind": "EVENT", "stream": stream, "watch": 1, "type": "BOOKMARK", "object": object_})
+            self._deliver(stream, "BOOKMARK", object_)
+
+    def close(self):
+        """The recording ends."""
+        self.watches += [{"kind": "CLOSE", "stream": stream, "t": time(self.now + 1)} for stream in self.streams()]
 
     def reconnect(self, server):
         """The watches of a server end, and continue from the last version."""
@@ -188,12 +192,13 @@ class Logs:
             line |= {"expect_resourceVersion": reference["resourceVersion"]} if "resourceVersion" in reference else {}
             self.client.append(line | ({"preconditions": dict(body["preconditions"])} if verb == "delete" and body else {}))
 
+    def _deliver(self, stream, type_, object_):
+        self.watches.append({"kind": "EVENT", "stream": stream, "t": time(self.now), "type": type_, "object": object_})
+
     def _store(self, type_, resource, name, object_):
         self.objects[resource, name] = object_
         for server in SERVERS:
-            self.watches.append(
-                {"kind": "EVENT", "stream": f"{server}/{resource}", "watch": 1, "type": type_, "object": copy.deepcopy(object_)}
-            )
+            self._deliver(f"{server}/{resource}", type_, copy.deepcopy(object_))
         event = {"type": "DELETE", "key": f"/registry/{resource}/{name.strip('/')}", "mod_revision": self.revision}
         if type_ == "DELETED":
             del self.objects[resource, name], self._created[resource, name]
@@ -247,4 +252,5 @@ def story():
     logs.read("admin", "services")
     logs.write("admin", "services", "team/db", spec={"clusterIP": "10.0.0.2", "ports": [5432]})
     logs.bookmarks()
+    logs.close()
     return logs

@@ -248,6 +248,31 @@ def _is_removed(before: list[tuple[str, Change]], change: Change) -> bool:
     return same[-1:] == [("DELETED", change.uid)]
 
 
+def watch_bookmark(logs):
+    """An event follows a bookmark that covers it, or a bookmark is below an earlier line of its watch."""
+    is_late = _is_new(lambda before, change: change.version <= max(versions(before, "BOOKMARK"), default=0))
+    streams = [stream_of(logs, stream) for stream in logs.streams()]
+    return is_late(logs) or any(
+        type_ == "BOOKMARK" and change.version < _latest(_of_same_watch(stream[:at]))
+        for stream in streams
+        for at, (type_, change) in enumerate(stream)
+    )
+
+
+def watch_makes_progress(logs):
+    """A stream is closed after 10 s without a line, and lacks a change that its server had passed 10 s before its last event."""
+    for close in [line for line in logs.watches if line["kind"] == "CLOSE"]:
+        server, resource = close["stream"].split("/")
+        lines = [line for line in logs.watches if line["kind"] == "EVENT" and line["stream"].startswith(server)]
+        own = [seconds(line["t"]) for line in lines if line["stream"] == close["stream"]]
+        passed = [named(line["object"])[0] for line in lines if seconds(line["t"]) < seconds(lines[-1]["t"]) - 10]
+        due = range(_latest(stream_of(logs, close["stream"])) + 1, max(passed, default=0) + 1)
+        is_silent = not own or seconds(close["t"]) - own[-1] > 10
+        if is_silent and any(change.resource == resource and change.version in due for change in changes(logs)):
+            return True
+    return False
+
+
 def has_wrong_type(logs):
     """Whether a stream adds a name that it has, or changes one that it has not."""
     for stream in logs.streams():
@@ -463,7 +488,8 @@ ORACLES: dict[str, Callable[[Logs], bool]] = {
     "revision_unique": revision_unique,
     "cas_no_lost_update": cas_no_lost_update,
     "watch_unique": in_streams(_repeats),
-    "watch_bookmark": _is_new(lambda before, change: change.version <= max(versions(before, "BOOKMARK"), default=0)),
+    "watch_bookmark": watch_bookmark,
+    "watch_makes_progress": watch_makes_progress,
     "watch_resumable": _is_new(lambda before, change: change.version <= versions(before, "WATCH")[-1]),
     "watch_ordered": _is_new(lambda before, change: change.version < max(versions(before, *CHANGED), default=0)),
     "delete_hits_uid": delete_hits_uid,

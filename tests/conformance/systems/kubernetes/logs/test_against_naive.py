@@ -171,7 +171,15 @@ def versions_are_swapped(logs, _):
     del logs.watches[-4:]
 
 
-LAST = generation_falls, transition_is_miscounted, forbidden_create_is_stored, versions_are_swapped
+def watch_falls_silent(logs, source):
+    logs.write("admin", "services", "other/unseen", spec={})
+    logs.watches.pop()
+    for _ in range(source.randrange(5)):
+        heartbeat(logs, source)
+    logs.close()
+
+
+LAST = generation_falls, transition_is_miscounted, forbidden_create_is_stored, versions_are_swapped, watch_falls_silent
 """Damage at the end of a run, which leaves the earlier history as it is."""
 DAMAGE = drop_event, repeat_event, move_event, change_request, read_old_version, reuse_version
 

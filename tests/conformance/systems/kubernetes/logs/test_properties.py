@@ -184,6 +184,15 @@ def rejected_write_has_no_effect(logs):
     answers(logs, "patch", "services")[0] |= {"responseStatus": {"code": 403}, "responseObject": {"kind": "Status"}}
 
 
+def watch_makes_progress(logs):
+    del logs.watches[-len(logs.streams()) :]
+    logs.write("admin", "nodes", "/node-3", spec={})
+    logs.watches.pop()
+    for number in range(3):
+        logs.write("admin", "services", f"other/s{number}", spec={})
+    logs.close()
+
+
 BUGS: dict[str, Callable[[Logs], None]] = {
     bug.__name__: bug
     for bug in (
@@ -213,6 +222,7 @@ BUGS: dict[str, Callable[[Logs], None]] = {
         lease_transitions_counted,
         rejection_is_justified,
         rejected_write_has_no_effect,
+        watch_makes_progress,
     )
 }
 
