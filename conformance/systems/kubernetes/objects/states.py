@@ -134,6 +134,12 @@ class Objects:
         value = key and self._value(kind, key)
         return value if value and uid(value) == its_uid else None
 
+    def owner(self, dependent: Object, reference: Object) -> Object | None:
+        """Return the owner of any kind that a reference names. With another name or namespace it counts as absent."""
+        kinds = [kind for kind in self._store.latest if (kind, reference["uid"]) in self._store.keys]
+        found = self.with_uid(kinds[0] if kinds else f"{reference['kind'].lower()}s", reference["uid"])
+        return found if found and name(found) == reference["name"] and namespace(found) in ("", namespace(dependent)) else None
+
     def controlled(self, kind: str, owner: str) -> list[Object]:
         """Return the objects of a kind that the owner with a UID controls."""
         return [value for value in self._select(kind, OF, owner) if controller(value) == owner]
@@ -150,6 +156,10 @@ class Objects:
     def within(self, its_namespace: str) -> list[Object]:
         """Return the objects of all kinds in a namespace."""
         return [value for kind in self._kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
+
+    def everything(self) -> list[Object]:
+        """Return the objects of all kinds."""
+        return [value for kind in self._store.latest for value in self.all(kind)]
 
     def without(self, kind: str, values: Sequence[Object]) -> Objects:
         """Return the state without some objects of a kind."""

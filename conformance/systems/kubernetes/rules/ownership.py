@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
+    at,
     claims,
     controller,
     finalizers,
@@ -18,174 +21,239 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.conduct import FOREIGN
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
 COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
-KINDS = "configmaps", "secrets", "gadgets"
-FOREGROUND = "foregroundDeletion"
+FINALIZING = (
+    COLLECTOR,
+    NAMESPACES,
+    "job-controller",
+    "service-controller",
+    "pv-protection-controller",
+    "pvc-protection-controller",
+)
+WORKLOADS = {
+    "replicaset-controller": "replicasets",
+    "replication-controller": "replicationcontrollers",
+    "deployment-controller": "deployments",
+    "statefulset-controller": "statefulsets",
+    "daemon-set-controller": "daemonsets",
+    "job-controller": "jobs",
+    "cronjob-controller": "cronjobs",
+}
+FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
+COLLECTION = "concepts/architecture/garbage-collection/"
+EMPTYING = "tasks/administer-cluster/namespaces/#deleting-a-namespace"
+FINALIZERS = "concepts/overview/working-with-objects/finalizers/"
+ACCOUNTS = "reference/access-authn-authz/service-accounts-admin/"
+on_collection = partial(on, WRITE, by=COLLECTOR, source=COLLECTION)
 
 
-def _owner(objects: Objects, reference: Object) -> Object | None:
-    """Return an owner. Nobody can tell that one of an unknown kind is gone, so it counts as present."""
-    if reference["apiVersion"].startswith(FOREIGN):
-        return {"metadata": {}}
-    return objects.with_uid(f"{reference['kind'].lower()}s", reference["uid"])
+def _name_all(values: list[Object]) -> str:
+    """Return the kinds and names of the first few objects or owner references."""
+    return ", ".join(f"{value.get('kind', 'object')} {value.get('metadata', value)['name']}" for value in values[:3])
 
 
-def _is_leaving(owner: Object | None, finalizer: str) -> bool:
-    return owner is None or (is_deleted(owner) and finalizer in finalizers(owner))
+def _waits(owner: Object | None, finalizer: str = FOREGROUND) -> bool:
+    return is_deleted(owner) and finalizer in finalizers(owner)
 
 
-def _references(objects: Objects, owner: Object) -> dict[str, Object]:
-    """Return the references to an owner, by the UIDs of its dependents."""
-    values = [value for kind in KINDS for value in objects.all(kind)]
-    return {uid(value): reference for value in values for reference in owners(value) if reference["uid"] == uid(owner)}
+def _has_waited(history: History, dependent: Object, reference: Object) -> bool:
+    """Whether the garbage collector may have read an owner while it was in foreground deletion."""
+    owner = history.before.owner(dependent, reference)
+    return is_deleted(owner) and any(_waits(state.owner(dependent, reference)) for state in history.recent())
 
 
-@on(*KINDS)
+def _blocks(dependent: Object | None, owner: str) -> bool:
+    return any(reference["uid"] == owner and reference.get("blockOwnerDeletion") for reference in owners(dependent))
+
+
+def _known_dependents(history: History, owner: str, *, must_block: bool = False) -> list[Object]:
+    """Return the dependents that all caches have. The garbage collector overlooks one that it has not observed yet."""
+    observed, present = (
+        {uid(value): value for value in state.dependents(owner) if not must_block or _blocks(value, owner)}
+        for state in (history.oldest, history.objects)
+    )
+    return [value for its_uid, value in present.items() if its_uid in observed]
+
+
+@on_collection(when=DELETES)
 def owned_objects_stay(write: Write, history: History) -> Finding:
-    """The garbage collector deletes an object only if it has owners, all of which are deleted, or in foreground deletion."""
-    if write.actor != COLLECTOR or not write.deletes:
-        return None
-    found = [_owner(history.before, reference) for reference in owners(write.old)]
-    return bool(found) and all(_is_leaving(owner, FOREGROUND) for owner in found)
+    """The garbage collector deletes an object only if it has owners, all of which are removed, or in foreground deletion.
+    Otherwise objects that are in use are lost."""
+    value, references = write.old or {}, owners(write.old)
+    present = [reference for reference in references if history.before.owner(value, reference)]
+    solid = [reference for reference in present if not _has_waited(history, value, reference)]
+    return expect(references and not solid, "only removed or waiting owners", _name_all(solid) or "no owner")
 
 
-@on(*KINDS)
+@on_collection(when=UPDATES)
 def references_stay(write: Write, history: History) -> Finding:
-    """The garbage collector removes a reference only if its owner is deleted or is being deleted."""
+    """The garbage collector removes a reference only if its owner is removed or is being deleted. Otherwise the dependent
+    outlives its owner."""
     kept = [reference["uid"] for reference in owners(write.new)]
     lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
-    if write.actor != COLLECTOR or write.new is None or not lost:
-        return None
-    return all(is_deleted(_owner(history.before, reference)) for reference in lost)
+    solid = [reference for reference in lost if not is_deleted(history.before.owner(write.value, reference))]
+    return expect(not solid, "to lose only deleted owners", _name_all(solid)) if lost else None
 
 
-@on(*KINDS)
+@on_collection(when=(UPDATES, REMOVES))
 def owners_wait_for_dependents(write: Write, history: History) -> Finding:
-    """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it."""
+    """An owner that orphans its dependents stays until none names it. In the foreground it stays until none blocks it.
+    Otherwise orphans are collected, or a deletion seems complete while pods still run."""
     removed = {*finalizers(write.old)} - {*finalizers(write.new)}
-    if write.actor != COLLECTOR or write.deletes or not removed:
+    if not removed & {ORPHAN, FOREGROUND} or write.request.method == "DELETE":
         return None
-    # As in Kubernetes, a dependent is overlooked if the collector has not observed it yet.
-    observed, left = _references(history.oldest, write.value), _references(history.objects, write.value)
-    waited_for = [left[dependent] for dependent in observed.keys() & left.keys()]
-    has_blocker = any(reference.get("blockOwnerDeletion") for reference in waited_for)
-    return removed <= {"orphan", FOREGROUND} and not (waited_for if "orphan" in removed else has_blocker)
+    left = _known_dependents(history, uid(write.value), must_block=ORPHAN not in removed)
+    return expect(not left, "no dependent to wait for", _name_all(left))
 
 
-@on(*KINDS)
+@on_collection(when=(DELETES, UPDATES))
 def deletions_propagate(write: Write, history: History) -> Finding:
     """The garbage collector keeps the finalizers of what it deletes. If an owner waits for an object, that in turn waits for its
-    dependents, and only one that is part of a circle stops blocking its owners."""
-    if write.actor != COLLECTOR or write.old is None:
-        return None
-    dependents = [
-        value
-        for state in history.recent()
-        for kind in KINDS
-        for value in state.all(kind)
-        if uid(value) in _references(state, write.old)
-    ]
+    dependents, and only one that is part of a circle stops blocking its owners. Otherwise owners go before their dependents."""
+    value, old, new = write.old or {}, finalizers(write.old), finalizers(write.new)
     if not write.deletes:
-        blocking = {reference["uid"] for reference in owners(write.old) if reference.get("blockOwnerDeletion")}
-        unblocks = any(reference["uid"] in blocking and not reference["blockOwnerDeletion"] for reference in owners(write.new))
-        return any(FOREGROUND in finalizers(value) for value in dependents) if unblocks else None
-    is_waited_for = any(_owner(history.before, reference) for reference in owners(write.old))
-    if is_waited_for and _references(history.oldest, write.old).keys() & _references(history.objects, write.old):
-        return FOREGROUND in finalizers(write.new)
-    return is_waited_for or {*finalizers(write.old)} <= {*finalizers(write.new)}
-
-
-@converged()
-def garbage_is_collected(history: History) -> bool:
-    """No object names a deleted owner, or waits for the garbage collector although no dependent blocks it."""
-    values = [value for kind in KINDS for value in history.objects.all(kind)]
-    blocked = {reference["uid"] for value in values for reference in owners(value) if reference.get("blockOwnerDeletion")}
-    waits = any(
-        _is_leaving(value, "orphan") or (_is_leaving(value, FOREGROUND) and uid(value) not in blocked) for value in values
-    )
-    return not waits and all(
-        _owner(history.objects, reference) for value in values if not is_deleted(value) for reference in owners(value)
-    )
-
-
-@on("pods", *KINDS)
-def only_deleted_namespaces_are_emptied(write: Write, history: History) -> Finding:
-    """The namespace controller deletes objects only in a namespace that is being deleted, and pods before all others."""
-    if write.actor != NAMESPACES or not write.deletes:
+        if all(_blocks(write.new, owner["uid"]) or not _blocks(value, owner["uid"]) for owner in owners(write.new)):
+            return None
+        has_circle = any(_waits(dependent) for state in history.recent() for dependent in state.dependents(uid(value)))
+        return expect(has_circle, "a dependent in foreground deletion before it unblocks its owners", "none")
+    if any(history.before.owner(value, owner) for owner in owners(value)) and _known_dependents(history, uid(value)):
+        return expect(FOREGROUND in new, f"the finalizer {FOREGROUND}", new)
+    if not old:
         return None
-    has_pods = any(value["kind"] == "Pod" for value in history.objects.within(namespace(write.value)))
-    return is_deleted(history.objects.get("namespaces", namespace(write.value))) and (write.kind == "pods" or not has_pods)
+    # A deletion in the foreground replaces the finalizer that orphans.
+    is_kept = {*old} <= {*new} or any(_has_waited(history, value, owner) for owner in owners(value))
+    return expect(is_kept, f"the finalizers {old}", new)
 
 
-@on("namespaces")
-def namespaces_end_empty(write: Write, history: History) -> Finding:
-    """A namespace is removed only when it has no objects."""
-    return None if write.new or write.actor == "user" else not history.objects.within(name(write.value))
+def _is_served(objects: Objects, reference: Object) -> bool:
+    """Whether the kind of an owner is built in or defined. If not, the garbage collector cannot tell that it is removed."""
+    group = reference["apiVersion"].rpartition("/")[0]
+    specs = (definition["spec"] for definition in objects.all("customresourcedefinitions"))
+    return "." not in group or any((spec["group"], spec["names"]["kind"]) == (group, reference["kind"]) for spec in specs)
 
 
-@on("namespaces", "persistentvolumeclaims", "persistentvolumes", "pods", "services")
-def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
-    """A controller removes no finalizer of another."""
-    before, after = ({*finalizers(value), *items(value, "spec", "finalizers")} for value in (write.old, write.new))
-    foreign = {finalizer for finalizer in before if finalizer.startswith(FOREIGN)}
-    return foreign <= after if foreign and write.actor != "user" else None
-
-
-@on("pods", "replicasets", "jobs")
-def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
-    """A workload that is being deleted creates no pod, ReplicaSet or Job."""
-    if not write.creates or not controller(write.value):
-        return None
-    return any(not is_deleted(_owner(state, owners(write.value)[0])) for state in history.recent())
-
-
-@on("secrets")
-def tokens_stay(write: Write, history: History) -> Finding:
-    """The token of a service account is deleted only if the account is deleted."""
-    if write.actor == "user" or not write.deletes:
-        return None
-    annotations = write.value["metadata"]["annotations"]
-    accounts = [state.get("serviceaccounts", annotations["kubernetes.io/service-account.name"]) for state in history.fresh()]
-    return any(
-        found is None or annotations.get("kubernetes.io/service-account.uid", uid(found)) != uid(found) for found in accounts
-    )
-
-
-@converged()
-def namespaces_are_furnished(history: History) -> bool:
-    """Each namespace has a default service account and the root certificates, and none is still being deleted."""
+@converged(source=COLLECTION)
+def garbage_is_collected(history: History) -> Finding:
+    """No object is in a removed namespace, names a removed owner, or waits for the garbage collector although no dependent
+    blocks it. Otherwise it is leaked."""
     objects = history.objects
-    return all(
-        not is_deleted(found)
-        and objects.get("serviceaccounts", "default", name(found)) is not None
-        and objects.get("configmaps", "kube-root-ca.crt", name(found)) is not None
-        for found in objects.all("namespaces")
-    )
-
-
-@converged()
-def roles_aggregate_what_they_select(history: History) -> bool:
-    """An aggregated ClusterRole has the rules of the roles that it selects, and no others."""
-    roles = history.objects.all("clusterroles")
-    for role in roles:
-        selectors = items(role, "aggregationRule", "clusterRoleSelectors")
-        selected = [other for other in roles if any(selects(selector, labels(other)) for selector in selectors)]
-        if selectors and {*map(repr, items(role, "rules"))} != {
-            repr(rule) for other in selected for rule in items(other, "rules")
-        }:
-            return False
+    for value in objects.everything():
+        is_blocked = _waits(value) and any(_blocks(dependent, uid(value)) for dependent in objects.dependents(uid(value)))
+        if _waits(value, ORPHAN) or (_waits(value) and not is_blocked):
+            return Violation("no finalizer of the garbage collector", finalizers(value), value)
+        if not namespace(value):
+            continue  # It is left alone if it names an owner of a kind that has namespaces.
+        if not objects.get("namespaces", namespace(value), ""):
+            return Violation("a namespace that exists", f"the removed {namespace(value)}", value)
+        lost = [reference for reference in owners(value) if not objects.owner(value, reference)]
+        if lost and not is_deleted(value) and all(_is_served(objects, reference) for reference in lost):
+            return Violation("owners that exist", f"the removed {_name_all(lost)}", value)
     return True
 
 
-@converged()
-def ephemeral_claims_go_with_their_pod(history: History) -> bool:
-    """A claim that was made for an ephemeral volume is controlled by the pod that has the volume."""
-    made = [write.value for write in history.writes if write.actor == "ephemeral-volume-controller"]
-    pods = [history.objects.with_uid("pods", controller(claim)) for claim in made]
-    return all(
-        pod is not None and not is_deleted(pod) and name(claim) in claims(pod) for claim, pod in zip(made, pods, strict=True)
-    )
+@on(WRITE, by=NAMESPACES, when=DELETES, reads="namespaces", source=EMPTYING)
+def only_deleted_namespaces_are_emptied(write: Write, history: History) -> Finding:
+    """The namespace controller deletes objects only in a namespace that is being deleted. Otherwise a team loses everything."""
+    found = history.objects.get("namespaces", namespace(write.value), "")
+    return expect(is_deleted(found), "a deletion timestamp", "none", found)
+
+
+@on(WRITE, by=NAMESPACES, when=DELETES, reads="pods", needs=SCRIPT, source=EMPTYING)
+def pods_leave_namespaces_first(write: Write, history: History) -> Finding:
+    """The namespace controller deletes other objects only when the pods are removed, as Kubernetes does only since 1.33.
+    Otherwise pods run without their NetworkPolicies."""
+    if write.kind == "pods":
+        return None
+    pods = history.objects.all("pods", namespace(write.value))
+    return expect(not pods, "no pods in the namespace", _name_all(pods))
+
+
+@on("namespaces", by=NAMESPACES, when=(UPDATES, REMOVES), source=EMPTYING)
+def namespaces_end_empty(write: Write, history: History) -> Finding:
+    """The namespace controller removes its finalizer only from an empty namespace. Otherwise the next namespace of that name
+    inherits the objects."""
+    if write.new and items(write.old, "spec", "finalizers") == items(write.new, "spec", "finalizers"):
+        return None
+    # Events expire without a request.
+    left = [value for value in history.objects.within(name(write.value)) if value.get("kind") != "Event"]
+    return expect(not left, "no objects in it", _name_all(left))
+
+
+@on(WRITE, by=FINALIZING, when=(UPDATES, REMOVES), source=FINALIZERS)
+def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
+    """A controller removes no finalizer whose domain is not of Kubernetes. Otherwise what that finalizer guards is leaked."""
+    old, new = finalizers(write.old), finalizers(write.new)
+    if write.kind == "namespaces":
+        old, new = old + items(write.old, "spec", "finalizers"), new + items(write.new, "spec", "finalizers")
+    foreign = [finalizer for finalizer in old if "/" in finalizer and "kubernetes.io/" not in finalizer]
+    return expect({*foreign} <= {*new}, f"the finalizers {foreign}", new) if foreign else None
+
+
+@on("pods", "replicasets", "jobs", by=WORKLOADS, when=CREATES, source=COLLECTION + "#foreground-deletion")
+def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
+    """A workload that is being deleted creates no pod, ReplicaSet or Job. Otherwise its deletion may never end."""
+    owner = controller(write.value)
+    versions = history.versions(WORKLOADS[write.actor], owner)
+    if not all(map(is_deleted, versions)):
+        return True
+    # The client's rate limit can stretch the 500 creations of one pass far beyond the lag of a cache.
+    is_same_pass = sum(other.creates for other in history.recent_writes(write.kind, owner)) > 1
+    return expect(is_same_pass, "an owner that is not deleted", _name_all(owners(write.value)) or "no owner")
+
+
+@on("secrets", by="tokens-controller", when=DELETES, reads="serviceaccounts", source=ACCOUNTS + "#token-controller")
+def tokens_stay(write: Write, history: History) -> Finding:
+    """The token of a service account is deleted only if the account is removed. Otherwise its clients are locked out."""
+    token = write.value
+    annotations = at(token, "metadata", "annotations") or {}
+    its_name = annotations.get("kubernetes.io/service-account.name", "")
+    # That the account did not exist before its token did is no reason.
+    for state in history.fresh("serviceaccounts", "secrets"):
+        if state.with_uid("secrets", uid(token)):
+            account = state.get("serviceaccounts", its_name, namespace(token))
+            if account is None or annotations.get("kubernetes.io/service-account.uid") not in (None, "", uid(account)):
+                return True
+    return Violation(f"that the ServiceAccount {its_name} is removed", "that it exists")
+
+
+@converged("namespaces", "serviceaccounts", "configmaps", source=ACCOUNTS + "#serviceaccount-controller")
+def namespaces_are_furnished(history: History) -> Finding:
+    """Each namespace has a default service account and the root certificates. A deleted one remains only while it waits for
+    others. Otherwise pods cannot start in it, or its name cannot be used again."""
+    objects = history.objects
+    for found in objects.all("namespaces"):
+        if is_deleted(found):
+            is_held = finalizers(found) or {*items(found, "spec", "finalizers")} - {"kubernetes"}
+            if not is_held and not any(map(is_deleted, objects.within(name(found)))):
+                return Violation("its removal", "a deletion that waits for nothing", found)
+            continue
+        for kind, its_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
+            if not objects.get(kind, its_name, name(found)):
+                return Violation(f"{kind}/{its_name} in it", "none", found)
+    return True
+
+
+@converged("clusterroles", source="reference/access-authn-authz/rbac/#aggregated-clusterroles")
+def roles_aggregate_what_they_select(history: History) -> Finding:
+    """An aggregated ClusterRole has the rules of the roles that it selects, and no others. Otherwise permissions are wrong."""
+    roles = history.objects.all("clusterroles")
+    aggregated = [role for role in roles if role.get("aggregationRule")]
+    for role in aggregated:
+        selectors, rules = items(role, "aggregationRule", "clusterRoleSelectors"), items(role, "rules")
+        parts = [part for part in roles if part is not role and any(selects(selector, labels(part)) for selector in selectors)]
+        wanted = [rule for part in parts for rule in items(part, "rules")]
+        if any(rule not in rules or rule not in wanted for rule in rules + wanted):
+            return Violation(f"the rules {wanted}", rules, role)
+    return True if aggregated else None
+
+
+@on("persistentvolumeclaims", by="ephemeral-volume-controller", reads="pods", source="concepts/storage/ephemeral-volumes/")
+def ephemeral_claims_go_with_their_pod(write: Write, history: History) -> Finding:
+    """The claim of an ephemeral volume is controlled by the pod that has the volume, and is made only while that is not
+    deleted. Otherwise the volume outlives its pod."""
+    pods = history.versions("pods", controller(write.value))
+    is_used = any(not is_deleted(pod) and name(write.value) in claims(pod) for pod in pods)
+    return expect(is_used, "a controlling pod with this volume", _name_all(owners(write.value)) or "no owner")

@@ -6,7 +6,9 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
+    at,
     controller,
+    has_ended,
     is_healthy,
     items,
     labels,
@@ -19,78 +21,136 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Violation, converged, on
+
+BUDGETS, BUDGETING = "poddisruptionbudgets", "tasks/run-application/configure-pdb/"
+SCALABLE = "replicasets", "deployments", "statefulsets", "replicationcontrollers"
+SLICE_MANAGERS = "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"
+ADDRESSES_MAX = 1000
+"""Endpoints are truncated to so many addresses."""
+
+
+def _covers(budget: Object, pod: Object) -> bool:
+    return namespace(pod) == namespace(budget) and selects(at(budget, "spec", "selector"), labels(pod))
 
 
 def covered(objects: Objects, budget: Object) -> list[Object]:
     """Return the pods that a disruption budget selects."""
-    pods = [pod for pod in objects.all("pods") if namespace(pod) == namespace(budget)]
-    return [pod for pod in pods if selects(budget["spec"].get("selector"), labels(pod))]
+    return [pod for pod in objects.all("pods", namespace(budget)) if _covers(budget, pod)]
 
 
-def _workload(objects: Objects, pod: Object) -> Object | None:
-    """Return the workload of a pod: the Deployment of its ReplicaSet if there is one."""
-    (kind,) = [owner["kind"] for owner in owners(pod) if owner.get("controller")]
-    found = objects.with_uid(f"{kind.lower()}s", controller(pod))
-    return objects.with_uid("deployments", controller(found)) if controller(found) else found
+def _find_workload(objects: Objects, value: Object) -> Object | None:
+    """Return the controller of a pod, or the Deployment of its ReplicaSet if there is one."""
+    (reference,) = [owner for owner in owners(value) if owner.get("controller")]
+    found = objects.owner(value, reference)
+    has_deployment = any(owner.get("controller") and owner["kind"] == "Deployment" for owner in owners(found))
+    return _find_workload(objects, found) if found and has_deployment and reference["kind"] == "ReplicaSet" else found
 
 
-def needed(objects: Objects, budget: Object) -> float:
-    """Return how many pods a disruption budget must keep healthy: all, if the workload of one is gone."""
-    spec, workloads = budget["spec"], [_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
-    if None in workloads:
-        return inf
-    expected = sum({uid(found): found["spec"]["replicas"] for found in workloads if found}.values())
-    if "minAvailable" in spec:
-        return pods_of(spec["minAvailable"], expected, rounds_up=True)
-    return int(expected - pods_of(spec["maxUnavailable"], expected, rounds_up=True))
+def _count_needed(objects: Objects, budget: Object) -> float | None:
+    """Return how many pods a disruption budget keeps healthy: all, if a workload is removed or no pod is expected.
 
-
-@on("pods")
-def budgets_are_kept(write: Write, history: History) -> Finding:
-    """An eviction leaves as many healthy pods as the disruption budget needs, but for those that have just failed."""
-    if not write.request.path.endswith("/eviction") or not write.deletes or not is_healthy(write.old):
+    That is not known if a custom workload has its replicas in another field.
+    """
+    least, most = at(budget, "spec", "minAvailable"), at(budget, "spec", "maxUnavailable")
+    if isinstance(least, int):
+        return least
+    workloads = [_find_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
+    sizes = {uid(found): at(found, "spec", "replicas") for found in workloads if found}
+    if not all(isinstance(size, int) for size in sizes.values()):
         return None
-    evicted = {
-        uid(other.value) for other in history.recent_writes("pods") if other.request.path.endswith("/eviction") and other.deletes
-    }
-    for state in history.fresh():
-        budgets = [
-            budget for budget in state.all("poddisruptionbudgets") if selects(budget["spec"]["selector"], labels(write.old))
-        ]
-        healthy = [
-            {uid(pod) for old in history.recent() for pod in covered(old, budget) if is_healthy(pod)} for budget in budgets
-        ]
-        if all(len(pods - evicted) >= needed(state, budget) for pods, budget in zip(healthy, budgets, strict=True)):
-            return True
-    return False
+    expected = sum(sizes.values())
+    if None in workloads or not expected or (least is None and most is None):
+        return inf
+    if most is None:
+        return pods_of(least, expected, rounds_up=True)
+    return max(0, int(expected) - pods_of(most, expected, rounds_up=True))
 
 
-@converged()
-def budgets_show_the_allowance(history: History) -> bool:
-    """A disruption budget allows as many disruptions as it has healthy pods beyond those that it needs."""
+def _is_eviction(write: Write) -> bool:
+    """Whether a write is the eviction of a healthy pod. Other pods take nothing from a budget."""
+    return write.request.path.endswith("/eviction") and write.deletes and is_healthy(write.old)
+
+
+def _check_budget(budget: Object, history: History) -> Finding:
+    """Check that enough pods are left, of those that the disruption controller may regard as healthy."""
+    writes = history.recent_writes("pods")
+    pods = covered(history.objects, budget) + [write.old for write in writes if write.old and _covers(budget, write.old)]
+    left = len({uid(pod) for pod in pods if is_healthy(pod)} - {uid(write.value) for write in writes if _is_eviction(write)})
+    for state in history.recent("pods", *SCALABLE):
+        needed = _count_needed(state, budget)
+        if needed is None or left >= needed:
+            return None if needed is None else True
+    needed = _count_needed(history.before, budget)
+    return Violation("no eviction" if needed == inf else f"at least {needed} healthy pods", f"{left} healthy pods", budget)
+
+
+@on("pods", when=DELETES, reads=BUDGETS, source=BUDGETING)
+def budgets_are_kept(write: Write, history: History) -> Finding:
+    """An eviction leaves as many healthy pods as the disruption budget needs, but for those that have just failed. Otherwise
+    draining a node takes a service down."""
+    if not _is_eviction(write):
+        return None
+    violation = None
+    for state in history.fresh(BUDGETS):
+        budgets = [budget for budget in state.all(BUDGETS, namespace(write.value)) if _covers(budget, write.value)]
+        finding = _check_budget(budgets[0], history) if budgets else None
+        if not isinstance(finding, Violation):
+            return finding
+        violation = finding if violation is None else violation
+    return violation
+
+
+@converged(BUDGETS, "pods", source=BUDGETING + "#check-the-status-of-the-pdb")
+def budgets_show_the_allowance(history: History) -> Finding:
+    """A disruption budget allows as many disruptions as it has healthy pods beyond those that it needs. Otherwise a drain
+    hangs, or evicts too many."""
     objects = history.objects
-    return all(
-        budget["status"]["disruptionsAllowed"] == max(0, sum(map(is_healthy, covered(objects, budget))) - needed(objects, budget))
-        for budget in objects.all("poddisruptionbudgets")
-    )
+    for budget in objects.all(BUDGETS):
+        needed, allowed = _count_needed(objects, budget), at(budget, "status", "disruptionsAllowed") or 0
+        if needed is not None and allowed != (spare := max(0, sum(map(is_healthy, covered(objects, budget))) - needed)):
+            return Violation(f"{spare} allowed disruptions", allowed, budget)
+    return True if objects.all(BUDGETS) else None
 
 
-@converged()
-def endpoints_are_ready_pods(history: History) -> bool:
-    """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready."""
-    objects = history.objects
-    for service in (found for found in objects.all("services") if name(found) != "kubernetes"):
-        subsets = items(objects.get("endpoints", name(service)), "subsets")
-        listed = sorted(address["ip"] for subset in subsets for address in items(subset, "addresses"))
-        slices = [
-            found for found in objects.all("endpointslices") if labels(found)["kubernetes.io/service-name"] == name(service)
-        ]
-        endpoints = [endpoint for found in slices for endpoint in items(found, "endpoints") if endpoint["conditions"]["ready"]]
-        selector = service["spec"].get("selector")
-        pods = [pod for pod in objects.all("pods") if namespace(pod) == namespace(service) and is_healthy(pod)]
-        ready = sorted(pod["status"]["podIP"] for pod in pods if selects({"matchLabels": selector}, labels(pod)))
-        if listed != sorted(endpoint["addresses"][0] for endpoint in endpoints) or (selector and listed != ready):
-            return False
-    return True
+def _list_ready_pods(objects: Objects, service: Object, family: str) -> list[str]:
+    """Return the addresses of the pods that a Service selects and regards as ready."""
+    spec = service["spec"]
+    pods = [pod for pod in objects.all("pods", namespace(service)) if spec["selector"].items() <= labels(pod).items()]
+    ready = [pod for pod in pods if not has_ended(pod) and (is_healthy(pod) or spec.get("publishNotReadyAddresses"))]
+    addresses = [address["ip"] for pod in ready for address in items(pod, "status", "podIPs")]
+    return sorted(address for address in addresses if (":" in address) == (family == "IPv6"))
+
+
+def _list_ready_endpoints(objects: Objects, service: Object, family: str) -> list[str]:
+    """Return the ready addresses in the EndpointSlices that the control plane manages for a Service."""
+    addresses = []
+    for found in objects.all("endpointslices", namespace(service)):
+        is_managed = labels(found).get("endpointslice.kubernetes.io/managed-by") in SLICE_MANAGERS
+        if is_managed and labels(found).get("kubernetes.io/service-name") == name(service) and found["addressType"] == family:
+            ready = [endpoint for endpoint in items(found, "endpoints") if at(endpoint, "conditions", "ready") is not False]
+            addresses += [endpoint["addresses"][0] for endpoint in ready]
+    return sorted(addresses)
+
+
+@converged("services", "pods", "endpoints", "endpointslices", source="concepts/services-networking/endpoint-slices/")
+def endpoints_are_ready_pods(history: History) -> Finding:
+    """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
+    Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
+    objects, finding = history.objects, None
+    for service in objects.all("services"):
+        spec, endpoints = service["spec"], objects.get("endpoints", name(service), namespace(service))
+        if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
+            continue
+        family = (spec.get("ipFamilies") or ["IPv4"])[0]
+        listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
+        wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
+        if (ready := _list_ready_endpoints(objects, service, family)) != wanted:
+            return Violation(f"EndpointSlices with the ready addresses {wanted}", ready, service)
+        # Endpoints also omit a pod that has no port of the name that the Service targets.
+        may_omit = len(wanted) > ADDRESSES_MAX or any(isinstance(port.get("targetPort"), str) for port in items(spec, "ports"))
+        if listed - {*wanted} or ({*wanted} - listed and not may_omit):
+            return Violation(f"Endpoints with the ready addresses {wanted}", sorted(listed), service)
+        finding = True
+    return finding

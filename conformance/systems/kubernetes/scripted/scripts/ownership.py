@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import name as name
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import ownership
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, what_is_foreign_stays
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
@@ -77,6 +77,7 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.tokens import tokens
 
 COLLECTED = ownership.owned_objects_stay, ownership.references_stay, ownership.garbage_is_collected
+EMPTIED = ownership.only_deleted_namespaces_are_emptied, ownership.pods_leave_namespaces_first, ownership.namespaces_end_empty
 GADGETS = Resource("/apis/example.org/v1", "gadgets")
 
 
@@ -135,13 +136,13 @@ def propagation() -> Script:
 def strange_owners() -> Script:
     """Objects have owners of an unknown kind, or of one that the collector does not watch. Their other owner is deleted."""
     unknown = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "widget", "uid": "widget"}
-    others = {"unknown": unknown, "unwatched": owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")}
+    secret, unwatched = owner(SECRETS, "Secret", "a"), owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")
     shared = [
-        create(CONFIG_MAPS, name, metadata={"ownerReferences": [owner(SECRETS, "Secret", "a"), other]})
-        for name, other in others.items()
+        create(CONFIG_MAPS, "unknown", metadata={"ownerReferences": [secret, unknown]} | BYSTANDER),
+        create(CONFIG_MAPS, "unwatched", metadata={"ownerReferences": [secret, unwatched]}),
     ]
     setup = ACCOUNT, create(SECRETS, "a"), create(CONFIG_MAPS, "own", metadata=_owners("a"))
-    return _collecting(COLLECTED[:2], setup, *shared, delete(SECRETS, "a"))
+    return _collecting([*COLLECTED[:2], what_is_foreign_stays], setup, *shared, delete(SECRETS, "a"))
 
 
 def deleted_workloads() -> Script:
@@ -181,7 +182,7 @@ def namespaces() -> Script:
     setup = [create(NAMESPACES, "old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/held", metadata=HOLD), pod("stays")]
     released = patch(SECRETS, "old/held", metadata={"finalizers": None})
     actions = delete(NAMESPACES, "old"), Wait(6), remove("old/slow"), Wait(17), released, Converge(30)
-    rules = ownership.only_deleted_namespaces_are_emptied, ownership.namespaces_end_empty, ownership.namespaces_are_furnished
+    rules = *EMPTIED, ownership.namespaces_are_furnished
     controllers = namespace_controller(Bugs()), SERVICE_ACCOUNT, root_certificates(OPTIONS)
     return Script(rules, setup, actions, controllers, disturbed=("pods", "secrets"))
 
@@ -294,7 +295,7 @@ def lingering_namespace() -> Script:
         *(delete(NAMESPACES, "old"), Wait(60), Fail("GET", ""), remove("old/slow"), Wait(30)),
         *(Fail("GET", "configmaps"), Wait(60), Fail("DELETE", "secrets"), Wait(120), Converge(1000)),
     ]
-    rules = *CONDUCT, ownership.only_deleted_namespaces_are_emptied, ownership.namespaces_end_empty
+    rules = *CONDUCT, *EMPTIED
     return Script(rules, setup, actions, [namespace_controller(Bugs())])
 
 
