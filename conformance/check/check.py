@@ -54,11 +54,13 @@ def check_file(
     model: object = None,
     invariants: Sequence[object] = (),
     rules: str | None = None,
+    cache_lag_s: float | None = None,
 ) -> Result:
     """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
 
     With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
     `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has several.
+    `cache_lag_s` is how stale the caches of Kubernetes' components may be.
     """
 
     def recognised() -> tuple[str, Open]:
@@ -66,9 +68,11 @@ def check_file(
             folder = _recognise_folder(path, format_)
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            return folder.name, partial(_judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants))
+            return folder.name, partial(
+                _judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants, cache_lag_s)
+            )
         row, first, blocks = _recognise(path, format_, limits)
-        keywords = _keywords(path, row, invariants)
+        keywords = _keywords(path, row, invariants, cache_lag_s)
         if rules is not None:
             row = _with_rules(path, row, rules)
         if isinstance(row, WholeFormat):
@@ -84,10 +88,13 @@ def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
     return judged._replace(details={**judged.details, "skipped_files": skipped_in(folder, judged.files)})
 
 
-def _keywords(path: str, row: AnyFormat, invariants: Sequence[object]) -> dict[str, Any]:
-    if invariants and (isinstance(row, Format) or not row.takes_invariants):
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with --always and --eventually, got {row.name}")
-    return {"invariants": invariants} if invariants else {}
+def _keywords(path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None) -> dict[str, Any]:
+    if not isinstance(row, Format) and row.takes_invariants:
+        return {"invariants": invariants, "cache_lag_s": cache_lag_s}
+    if invariants or cache_lag_s is not None:
+        options = "--always and --eventually" if invariants else "--cache-lag"
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")
+    return {}
 
 
 def _with_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
@@ -114,6 +121,7 @@ def check_merged(
     invariants: Sequence[object] = (),
     *,
     clock_skew: float | None = None,
+    cache_lag_s: float | None = None,
 ) -> Result:
     """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
@@ -128,7 +136,7 @@ def check_merged(
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _keywords(paths[0], row, invariants)
+        keywords = _keywords(paths[0], row, invariants, cache_lag_s)
         if clock_skew is not None:
             if not (isinstance(row, Format) and row.takes_clock_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")

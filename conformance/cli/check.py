@@ -39,6 +39,13 @@ def _formats() -> list[str]:
 @click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model.")
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable.")
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable.")
+@click.option(
+    "--cache-lag",
+    "cache_lag_s",
+    type=click.FloatRange(min=0),
+    metavar="SECONDS",
+    help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5, and 60 after a disturbance.",
+)
 @cluster_option
 @engine_options
 def check(
@@ -51,6 +58,7 @@ def check(
     model: str | None,
     always: tuple[str, ...],
     eventually: tuple[str, ...],
+    cache_lag_s: float | None,
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -78,8 +86,9 @@ def check(
         raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
     invariants = _invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
+    options["cache_lag_s"] = cache_lag_s
     if merge:
-        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew)
+        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, cache_lag_s=cache_lag_s)
         return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits), lines)
     if cluster is not None:
         judge = partial(_check_alone, model=model, **options)

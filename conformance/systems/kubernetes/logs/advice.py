@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+
 _STORE = (
     "Kubernetes does not allow this, except after a restore of etcd. Check whether etcd's members differ: "
     "etcdctl endpoint hashkv --cluster -w json | kubeproof check -"
@@ -51,4 +53,6 @@ _ADVICE = {
 
 def advice_on(property_: str) -> str:
     """Two sentences or three."""
+    if rule := all_rules().get(property_):
+        return f"Kubernetes does not allow this: {rule.sentence} {rule.reason} See {rule.source}"
     return _ADVICE.get(property_) or (_WATCH if property_.startswith("watch_") else _STORE)

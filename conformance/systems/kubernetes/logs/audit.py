@@ -42,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import (
     listing_of,
     options_of,
 )
+from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
 
 IRRELEVANT = re.compile(
     rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
@@ -94,6 +95,14 @@ class _Annotations(Fields, frozen=True):
     token: str = field(default="", name="authentication.kubernetes.io/issued-credential-id")
 
 
+class _ScaleSpec(Fields, frozen=True):
+    replicas: int = 0
+
+
+class _Scale(Fields, frozen=True):
+    spec: _ScaleSpec = _ScaleSpec()
+
+
 class AuditEvent(Fields, frozen=True):
     """The fields that are read, in the order in which Kubernetes writes them, which is the fastest to decode."""
 
@@ -112,6 +121,7 @@ class AuditEvent(Fields, frozen=True):
     annotations: Raw = NO_BODY
 
 
+_scale = msgspec.json.Decoder(_Scale).decode
 _user = msgspec.json.Decoder(_User).decode
 _addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
 _annotations = msgspec.json.Decoder(_Annotations | None).decode
@@ -126,14 +136,14 @@ class AuditReader:
 
     def __init__(self, context: Context) -> None:
         self._clocks, self._processes, self._renewals = context.clocks, context.processes, context.renewals
-        self._clocks_seen = 0
+        self._audited, self._clocks_seen = context.audited, 0
         self._begin_clock()
 
     def _begin_clock(self) -> None:
         self._number = self._clocks.add()
         self._clock = self._clocks.all[self._number]
         self._clocks_seen += 1
-        self._actors: dict[tuple[bytes, bytes, str], int] = {}
+        self._actors: dict[tuple[bytes, bytes, str], tuple[int, str]] = {}
         self._servers: set[str] = set()
         self._quiet_since = 0.0
 
@@ -152,7 +162,7 @@ class AuditReader:
         else:
             self._follow_clock(ended)
         sender = bytes(event.user), bytes(event.addresses), event.user_agent
-        actor = self._actors.get(sender) or self._new_actor(*sender)
+        actor, name = self._actors.get(sender) or self._new_actor(*sender)
         if reference.subresource not in STORED_SUBRESOURCES:
             if reference.subresource == "token" and event.annotations and (noted := _annotations(event.annotations)):
                 self._processes.note_token(noted.token, actor)
@@ -160,7 +170,7 @@ class AuditReader:
         began = event.request_received_timestamp.timestamp()
         if began > ended:  # the clock was set back
             began, ended = ended, began
-        request = Request(0, place, began, ended, self._number, verb, actor)
+        request = Request(0, place, began, ended, self._number, verb, actor, 0, "", False, name, reference.subresource)
         resource = resource_named(reference.resource, reference.api_group)
         content = bytes(event.response_object)
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
@@ -181,6 +191,12 @@ class AuditReader:
         if verb == "deletecollection":
             return _collection(event, request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
+        if content and content != b"null":
+            self._audited.with_bodies.add(resource)
+        else:
+            self._audited.without_bodies.add(resource)
+        if reference.subresource == "scale" and content:
+            request.replicas = _scale(content).spec.replicas
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
         return found
@@ -201,7 +217,7 @@ class AuditReader:
         lease = f"{reference.namespace}/{name or reference.name}"
         self._processes.note_lease(lease, request.actor, request.ended, is_elector=_is_elector(event), holder=holder)
 
-    def _new_actor(self, user_json: bytes, addresses_json: bytes, agent: str) -> int:
+    def _new_actor(self, user_json: bytes, addresses_json: bytes, agent: str) -> tuple[int, str]:
         user, addresses = _user(user_json or b"{}"), _addresses(addresses_json or b"[]") or ()
         if user.username == SERVER and user.uid and user.uid not in self._servers:
             self._servers.add(user.uid)
@@ -216,8 +232,9 @@ class AuditReader:
         actor = Actor(user.username, "".join(addresses[:1]), product, lasting, token * (product in COMPONENTS), self._number)
         if len(self._actors) > ACTORS:
             self._actors.clear()
-        number = self._actors[user_json, addresses_json, agent] = self._processes.number(actor)
-        return number
+        found = self._processes.number(actor), actor_of(agent, user.username) or "a client"
+        self._actors[user_json, addresses_json, agent] = found
+        return found
 
     def _follow_clock(self, ended: float) -> None:
         """Where a log begins again, the next lines are of another machine."""

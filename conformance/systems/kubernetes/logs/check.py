@@ -16,18 +16,30 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malform
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.sources import Sources, source
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import judged, with_invariants
 from kubeproof.conformance.systems.kubernetes.logs.watches import StreamReader
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
 
-def judge_recordings(recordings: Iterable[Recording], limits: Limits, invariants: Sequence[Invariant] = ()) -> Judged:
-    """Check files that belong to one history. Their blocks may end inside of a line."""
-    judge, components = Judge([*map(_rule_for, invariants)]), ComponentLogs()
+def judge_recordings(
+    recordings: Iterable[Recording],
+    limits: Limits,
+    invariants: Sequence[Invariant] = (),
+    cache_lag_s: float | None = None,
+    rules: Sequence[OfCluster] | None = None,
+) -> Judged:
+    """Check files that belong to one history. Their blocks may end inside of a line.
+
+    `cache_lag_s` replaces the assumed lag of caches, and `rules` the rules about controllers.
+    """
+    judge = Judge([*map(_rule_for, invariants)], rules_for_logs() if rules is None else rules, cache_lag_s)
+    components = ComponentLogs()
     sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
     files = Sources(sources)
     try:
@@ -47,7 +59,7 @@ def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
     """Only invariants need the API server's kinds and CEL, which take long to import."""
     from kubeproof.conformance.systems.kubernetes.logs.rules.invariants import UsersInvariant
 
-    if any(each.id == invariant.name for each in PROPERTIES):
+    if invariant.name in {each.id for each in PROPERTIES} | {rule.id for rule in rules_for_logs()}:
         raise invariant.invalid("expected another name: a built-in property has this one")
     return partial(UsersInvariant, invariant)
 

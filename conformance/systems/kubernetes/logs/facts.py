@@ -43,6 +43,11 @@ class Request(Struct, array_like=True, gc=False):
     expected: int = 0
     expected_uid: str = ""
     is_new: bool = False
+    sender: str = ""
+    """The controller, component or user, if an audit log has the request."""
+    subresource: str = ""
+    replicas: int | None = None
+    """Those in the response of the subresource `scale`."""
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from itertools import chain
 from pathlib import Path
 from typing import Any
@@ -39,18 +39,18 @@ def _is_ordinary(block: bytes) -> bool:
     return has_entries(block)
 
 
-def _judge(recordings: Iterable[Recording], limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
+def _judge(recordings: Iterable[Recording], limits: Limits, **options: Any) -> Judged:
     from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 
-    return judge_recordings(recordings, limits, invariants)
+    return judge_recordings(recordings, limits, **options)
 
 
-def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
-    return _judge([Recording(path, blocks)], limits, invariants)
+def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> Judged:
+    return _judge([Recording(path, blocks)], limits, **options)
 
 
-def _judge_folder(folder: Path, limits: Limits, invariants: Sequence[Any] = ()) -> Judged:
-    return _judge((each for path in _files(folder) if (each := _opened(path, folder, limits))), limits, invariants)
+def _judge_folder(folder: Path, limits: Limits, **options: Any) -> Judged:
+    return _judge((each for path in _files(folder) if (each := _opened(path, folder, limits))), limits, **options)
 
 
 def _opened(path: Path, folder: Path, limits: Limits) -> Recording | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
+from typing import NamedTuple
 
 import msgspec
 from msgspec import Raw, Struct
@@ -37,6 +38,28 @@ def resource_of(kind: str, api_version: str) -> str:
     elif name != "endpoints":
         name += "s"
     return resource_named(name, api_version.rpartition("/")[0])
+
+
+class Kind(NamedTuple):
+    """A built-in kind."""
+
+    name: str
+    group: str
+
+
+_GROUPS = {
+    "": "Pod Node Namespace Service Endpoints ServiceAccount ReplicationController ResourceQuota LimitRange PersistentVolume "
+    "PersistentVolumeClaim",
+    "apps": "Deployment ReplicaSet StatefulSet DaemonSet ControllerRevision",
+    "batch": "Job CronJob",
+    "autoscaling": "HorizontalPodAutoscaler",
+    "policy": "PodDisruptionBudget",
+    "discovery.k8s.io": "EndpointSlice",
+    "scheduling.k8s.io": "PriorityClass",
+    "storage.k8s.io": "StorageClass CSINode VolumeAttachment",
+}
+KINDS = {resource_of(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
+"""By resource, the kinds that rules about controllers read. Secrets and ConfigMaps are not among them: logs should omit them."""
 
 
 def described(resource: str, name: str) -> str:

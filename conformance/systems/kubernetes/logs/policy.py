@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Container, Iterable
 from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.objects import KINDS
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 
 WRITES = ("create", "update", "patch", "delete")
 
@@ -51,3 +55,16 @@ def missing_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict
         if rule.verbs != WRITES or any(each not in with_bodies for each in rule.resources if "/" not in each)
         if (names := [each for each in unchecked if each in properties])
     }
+
+
+def rules_for_controllers(unchecked: Iterable[Rule], with_bodies: Container[str]) -> dict[str, list[str]]:
+    """As `missing_rules` for rules about controllers, with one rule of the policy for each API group."""
+    resources: dict[str, dict[str, None]] = defaultdict(dict)
+    ids: dict[str, dict[str, None]] = defaultdict(dict)
+    for rule in unchecked:
+        for kind in (*rule.kinds, *rule.reads):
+            if kind in KINDS and kind not in with_bodies:
+                resources[KINDS[kind].group] |= dict.fromkeys((kind, f"{kind}/*"))
+                ids[KINDS[kind].group][rule.id] = None
+    verbs = (*WRITES, "deletecollection")
+    return {str(PolicyRule(tuple(names), verbs, group)): [*ids[group]] for group, names in resources.items()}

@@ -11,12 +11,11 @@ from functools import cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import NO_ACTOR
+from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
 
 COMPONENTS = frozenset({"kube-controller-manager", "cloud-controller-manager", "kube-scheduler"})
 NO_ELECTORS = frozenset({"kubectl", "helm", "kube-apiserver"})
 """They may write a Lease without holding it."""
-CONTROLLER_ACCOUNTS = "system:serviceaccount:kube-system:"
-"""With --use-service-account-credentials each controller writes as such a user, and the Lease is written by another."""
 LOOPBACK = ("127.", "::1")
 
 

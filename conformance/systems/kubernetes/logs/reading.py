@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 from typing import NamedTuple
 from urllib.parse import parse_qsl
 
@@ -23,6 +24,15 @@ STORED_SUBRESOURCES = frozenset(
 """Requests to these read or write the object itself. Others, such as log and proxy, pass on the responses of other servers."""
 
 
+@dataclass(slots=True)
+class Audited:
+    """The resources of which audit logs have writes with and without bodies, and whether a simulation has written them."""
+
+    with_bodies: set[str] = field(default_factory=set)
+    without_bodies: set[str] = field(default_factory=set)
+    is_simulated: bool = False
+
+
 class Context(NamedTuple):
     """What readers add to, beside the facts that they return."""
 
@@ -31,15 +41,16 @@ class Context(NamedTuple):
     processes: Processes
     renewals: Ordered[Outcome]
     """The accepted updates of Leases by electors."""
+    audited: Audited
 
 
-def document_in(field: str, content: bytes, place: int) -> Document:
+def document_in(where: str, content: bytes, place: int) -> Document:
     """Decode a field of a line."""
     try:
         return decode_document(content)
     except msgspec.ValidationError as error:
         problem, _, path = str(error).partition(" - at `$")
-        raise Malformed(place, f"{field}{path.removesuffix('`')}: {problem[0].lower()}{problem[1:]}") from None
+        raise Malformed(place, f"{where}{path.removesuffix('`')}: {problem[0].lower()}{problem[1:]}") from None
 
 
 def form_of(document: Document) -> str:

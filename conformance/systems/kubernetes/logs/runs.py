@@ -36,6 +36,7 @@ class RunLine(Struct):
 
     action: str = ""
     actor: str = ""
+    source: str = ""
     args: Raw = Raw(b"{}")
 
 
@@ -53,6 +54,7 @@ class RunReader:
         """The facts in a line. Actions without a reader say what has happened to machines."""
         kind = ACTIONS.get(line.action)
         if kind is None:
+            self._context.audited.is_simulated |= line.source.startswith("kubeproof simulate")
             return ()
         reader = self._readers.get((line.action, line.actor))
         if reader is None:

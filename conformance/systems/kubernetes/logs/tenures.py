@@ -40,11 +40,13 @@ class Unfenced:
     holder: str
     identity: str
     count: int = 0
+    latest: float = 0.0
     writes: dict[Line, str] = field(default_factory=dict)
 
     def add(self, request: Request, what: str) -> None:
         """Count a write. It may be in the logs twice."""
         line = Line(request.ended, request.place)
+        self.latest = max(self.latest, line.time)
         if all(each.time != line.time for each in self.writes):
             self.count += 1
             if len(self.writes) < MARKED:

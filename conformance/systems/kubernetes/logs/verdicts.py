@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident import leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS
-from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules
+from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules, rules_for_controllers
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, Finding, Property
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.sources import Sources
@@ -51,11 +51,24 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     leaders = [
         {"lease": each.lease, "holder": each.holder or None, "from": time_text(each.first.time)} for each in judge.shared.tenures
     ]
-    with_bodies = [resource for resource, latest in judge.history.latest.items() if any(each.write for each in latest.values())]
+    controllers, audited = judge.controllers, judge.context.audited
+    with_bodies = audited.with_bodies - audited.without_bodies
     rules = missing_rules(found.not_judged, with_bodies) if files.have_audit_log else {}
+    unchecked = [rule for rule in controllers.rules if rule.id in found.not_judged]
+    rules |= rules_for_controllers(
+        [rule for rule in unchecked if files.have_audit_log or controllers.has_skipped(rule)], with_bodies
+    )
+    hazards = [
+        {
+            "property": id_,
+            "message": f"{sentence}, while a former leader is still active",
+            "evidence": [Evidence(*files.place(place), "this write")._asdict()],
+        }
+        for id_, sentence, place in controllers.hazards
+    ]
     return found._replace(
         violations=[each._replace(advice=advice_on(each.property)) for each in found.violations],
-        details={"leaders": leaders, "incident": timeline.as_json(), "audit_rules": rules},
+        details={"leaders": leaders, "incident": timeline.as_json(), "audit_rules": rules, "former_leaders": hazards},
     )
 
 
@@ -80,12 +93,13 @@ def _of_history(judge: Judge, files: Sources) -> Judged:
     if not files.events:
         return Judged(0, {}, remark="; ".join(files.remarks))
     found = judge.findings.found
-    not_judged = {each.id: why for each in PROPERTIES if (why := _why_not_checked(each, judge))}
+    properties = [*PROPERTIES, *[Property(rule.id, rule.sentence, "") for rule in judge.controllers.rules]]
+    not_judged = {each.id: why for each in properties if (why := _why_not_checked(each, judge))}
     if {resource for resource, latest in judge.history.latest.items() if latest} == {
         EVENTS
     } and not judge.history.coverage.is_total:
-        not_judged = {each.id: ONLY_EVENTS for each in PROPERTIES if not found[each.id]}
-    checked = [each for each in PROPERTIES if each.id not in not_judged]
+        not_judged = {each.id: ONLY_EVENTS for each in properties if not found[each.id]}
+    checked = [each for each in properties if each.id not in not_judged]
     verdicts = {each.id: Verdict.VIOLATED if found[each.id] else Verdict.HOLDS for each in checked}
     violations = [_violation(each, finding, files) for each in checked for finding in found[each.id]]
     remark = "; ".join([*files.remarks, *_limits_of(judge)])
@@ -129,7 +143,8 @@ def _why_not_checked(property_: Property, judge: Judge) -> str:
         return "resourceVersions were given out twice"
     if findings.found[property_.id]:
         return ""
-    return findings.obstacles.get(property_.id) or ("" if property_.id in findings.checked else f"no {property_.needs}")
+    why = findings.obstacles.get(property_.id) or judge.controllers.unchecked.get(property_.id)
+    return why or ("" if property_.id in findings.checked else f"no {property_.needs}")
 
 
 def _limits_of(judge: Judge) -> Iterator[str]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from math import inf
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, uid
@@ -53,10 +54,10 @@ class History:
         self.count += 1
         self._versions.append(self.store.add(self.count, write))
 
-    def forget_until(self, time: float) -> None:
-        """Assume that all caches have the writes until a time, and forget the states before that."""
+    def forget_until(self, time: float, kept_max: float = inf) -> None:
+        """Assume that all caches have the writes until a time, and lack at most so many. Forget the states before that."""
         versions = self._versions
-        while len(versions) > 1 and versions[0].write.time <= time:
+        while len(versions) > 1 and (versions[0].write.time <= time or len(versions) > kept_max):
             self.store.forget(versions.popleft())
         self.observed = self.read = self.count - len(versions)
 

@@ -1,0 +1,223 @@
+"""Checks the rules of rules/ on the writes in logs: those about controllers, the scheduler and admission."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from math import inf
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
+from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Outcome
+from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, DOCS, FORBIDDEN, RESPONSE, Rule
+
+LAG_S, LONGEST_LAG_S = 5.0, 60.0
+"""The assumed lag of caches: usually, and after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
+RENEWAL_S = 4.0
+"""A leader renews its Lease every 2 s. One that has not for so long is paused or cut off, and so are its informers."""
+SKEW_S = 0.1
+"""Clocks that differ by more do not tell the order of writes without versions."""
+COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
+CHECKED_WITH_GAPS = frozenset({"bound_once", "capacity_is_kept", "quotas_are_kept", "addresses_are_unique"})
+"""The other files of this folder check the same guarantees, also where logs have gaps."""
+UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
+"""What a rule raises for an object that no API server has validated."""
+
+
+def rules_for_logs() -> list[Rule]:
+    """Return the rules that need nothing but writes."""
+    on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
+    return [rule for rule in on_writes if rule.id not in CHECKED_WITH_GAPS and rule.source != DOCS]
+
+
+class _Suspect(NamedTuple):
+    """A write that breaks a rule, unless the logs lack other writes. The rule has read the revisions from `first` on."""
+
+    sentence: str
+    place: int
+    write: Write
+    first: int
+    lag_s: float
+
+
+@dataclass(slots=True)
+class _Tally:
+    """The writes of a rule: the revisions of the `first` and `last` that it has checked, and why it has `skipped` others."""
+
+    kinds: set[str] = field(default_factory=set)
+    first: int = 0
+    last: int = 0
+    skipped: Counter[str] = field(default_factory=Counter)
+    suspects: list[_Suspect] = field(default_factory=list)
+
+
+class Controllers(of_logs.Rule):
+    """A rule holds only if it has checked each write that it is about. `unchecked` says what the logs lack for the others.
+
+    `hazards` are the writes that break a rule while a former leader is still active, which Kubernetes allows.
+    """
+
+    def __init__(self, shared: of_logs.Shared, audited: Audited, rules: Sequence[Rule], lag_s: float | None) -> None:
+        super().__init__(shared)
+        self.rules, self.unchecked = rules, dict[str, str]()
+        self.hazards: list[tuple[str, str, int]] = []
+        self._audited, self._lag_s, self._checker = audited, lag_s, Checker(rules)
+        self._store = RecordedStore(audited)
+        self._cluster = History(skew_s=CLOCKS_DIFFER_S, store=self._store)
+        self._writes = Writes(self.history, self._cluster, self._check, self._skip)
+        self._tallies = {rule.id: _Tally() for rule in rules}
+        self._renewed: dict[str, float] = {}
+        self._disturbed_until = self._horizon = self._passed = 0.0
+        self._revision = 0
+
+    @property
+    def applies(self) -> bool:
+        return bool(self.rules)
+
+    @property
+    def lag_s(self) -> float:
+        """The assumed lag of caches. The faults of a simulation delay watches."""
+        usual_s = LONGEST_LAG_S if self._audited.is_simulated else LAG_S
+        return usual_s if self._lag_s is None else self._lag_s
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        if version.life.name in COMPONENT_LEASES and version.write is not None:
+            self._writes.later(partial(self._renewed.__setitem__, version.life.name, version.write.began))
+        self._writes.take_version(version)
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        self._writes.take_outcome(outcome)
+
+    def listed(self, listing: Listing) -> None:
+        if self.history.knows_all(listing.resource, listing.at, listing.at):
+            self._writes.later(partial(self._store.listed.add, listing.resource))
+
+    def retired(self, life: Life) -> None:
+        self._writes.take_absence(life)
+
+    def end(self) -> None:
+        self._writes.end()
+        for rule in self.rules:
+            tally = self._tallies[rule.id]
+            for suspect in tally.suspects:
+                self._report(rule, tally, suspect)
+            if why := self._find_lack(tally):
+                self.unchecked[rule.id] = why
+            else:
+                self.checked(rule.id)
+
+    def has_skipped(self, rule: Rule) -> bool:
+        """Whether the logs have a write that a rule is about, but lack what it needs."""
+        return bool(self._tallies[rule.id].skipped)
+
+    # ---- writes
+
+    def _check(self, write: Write, place: int) -> None:
+        self._revision = write.revision or self._revision
+        if not 0 < write.time < self._passed + SKEW_S:
+            self._pass_time(write.time)
+        for rule in self._checker.about(write.kind, write.actor or None, write.change):
+            # A write without an actor is right if it would be, whichever of the rule's actors had made it.
+            for actor in (write.actor,) if write.actor or not rule.actors else rule.actors:
+                self._check_rule(rule, write if actor == write.actor else write._replace(actor=actor), place, write.actor)
+
+    def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
+        tally = self._tallies[rule.id]
+        self._store.consulted = tally.kinds
+        try:
+            finding = rule.holds(write, self._cluster)
+        except Unrecorded as missing:
+            tally.skipped[f"the logs lack {missing}, or some writes of them"] += 1
+            return
+        except UNREADABLE:
+            tally.skipped["objects lack fields that an API server would have filled in, or have invalid ones"] += 1
+            return
+        if finding is None:
+            return
+        tally.kinds.add(write.kind)
+        tally.first, tally.last = tally.first or self._revision, self._revision
+        if finding:
+            return
+        if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
+            tally.skipped["no audit log tells who has written, and when"] += 1
+        elif len(tally.suspects) < SUSPECTED:
+            first = self._store.revision or tally.first
+            suspect = _Suspect(describe(finding, write), place, write._replace(revision=self._revision), first, self._age_s())
+            tally.suspects.append(suspect)
+
+    def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
+        for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
+            self._tallies[id_].skipped[f"the logs lack these {kind}, or their earlier versions"] += 1
+
+    def _age_s(self) -> float:
+        return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s
+
+    def _pass_time(self, now: float) -> None:
+        """Forget what all caches have. They may fall far behind while a leader is paused, or after an API server restarts."""
+        self._passed = now
+        if any(now - time > RENEWAL_S for time in self._renewed.values()):
+            self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
+        if any(0 <= now - time < LONGEST_LAG_S for clock in self.clocks.all for time in clock.restarts if time):
+            self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
+        lag_s = max(self.lag_s, LONGEST_LAG_S) if now < self._disturbed_until else self.lag_s
+        self._horizon = max(self._horizon, now - lag_s)
+        if now:
+            self._cluster.forget_until(self._horizon)
+        else:  # watches have no times of writes
+            self._cluster.forget_until(-inf, REMEMBERED)
+
+    # ---- verdicts
+
+    def _report(self, rule: Rule, tally: _Tally, suspect: _Suspect) -> None:
+        if not self.history.has_lost_nothing():
+            return
+        if self._has_former_leader(suspect):
+            self.hazards.append((rule.id, suspect.sentence, suspect.place))
+            tally.skipped["a former leader was still active, and Kubernetes has no fencing"] += 1
+        elif lacking := self._find_incomplete(tally, suspect.first, suspect.write.revision):
+            self.findings.obstacles.setdefault(rule.id, f"the logs lack writes of {lacking} to tell whether {suspect.sentence}")
+        else:
+            justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
+            self.violated(rule.id, suspect.sentence, (suspect.place, justifies))
+
+    def _has_former_leader(self, suspect: _Suspect) -> bool:
+        """Whether a former leader has made a write, or has confused its successor."""
+        time, margin = suspect.write.time, suspect.lag_s + CLOCKS_DIFFER_S
+        component = SCHEDULER if suspect.write.actor == SCHEDULER else "controller-manager"
+        if ONE_LEADER in self.findings.obstacles:  # the candidates cannot be told apart
+            tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(component)]
+            return any(0 <= time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])
+        former = [each for each in self.unfenced.values() if each.lease.endswith(component)]
+        return any(min(each.writes).time - margin <= time <= each.latest + margin for each in former)
+
+    def _find_incomplete(self, tally: _Tally, first: int, last: int) -> str:
+        """Return the kinds of which neither watches nor audit logs have all writes between two revisions."""
+        are_all = not self._writes.lacks_requests and self.clocks.shown_s < SKEW_S
+        audited = self._audited.with_bodies - self._audited.without_bodies if are_all else set()
+        coverage = self.history.coverage
+        return ", ".join(kind for kind in sorted(tally.kinds - audited) if not coverage.covers(kind, "", first - 1, last))
+
+    def _find_lack(self, tally: _Tally) -> str:
+        if not self.history.has_lost_nothing():
+            return "the store has lost writes"
+        if tally.skipped:
+            why, count = tally.skipped.most_common(1)[0][0], tally.skipped.total()
+            return f"{count:,} {'write' if count == 1 else 'writes'} could not be checked: {why}"
+        if not tally.last:
+            return "no writes that it is about"
+        if lacking := self._find_incomplete(tally, tally.first, tally.last):
+            return f"the logs lack writes of {lacking}: add the audit logs of all API servers, or a recorded watch"
+        return ""
