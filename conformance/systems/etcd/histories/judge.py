@@ -11,9 +11,10 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable
 from kubeproof.conformance.systems.etcd.histories.causality import keys_of_other_writers
 from kubeproof.conformance.systems.etcd.histories.describe import described
+from kubeproof.conformance.systems.etcd.histories.expiry import find_expiries
 from kubeproof.conformance.systems.etcd.histories.explain import Explanation, explain
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
-from kubeproof.conformance.systems.etcd.histories.order import READS, SERVER, WRITES, Conflict, rank
+from kubeproof.conformance.systems.etcd.histories.order import READS, WRITES, Conflict, rank
 from kubeproof.conformance.systems.etcd.histories.promises import PROMISES
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.subjects import CAUSAL, LINEARIZABLE, SUBJECTS, Shown, lacking_in, shown_by
@@ -34,13 +35,9 @@ def judge(recording: Recording, limits: Limits) -> Judged:
     explanation = None
     if found.conflict is not None:
         explanation = explain(found.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
-    expired = [
-        (each.place // 2, each.operation.request.lease_revoke.lease_id)
-        for each in found.order
-        if each.operation.client == SERVER and each.operation.request.lease_revoke
-    ]
     unanswered = {each.place // 2 for each in found.order if each.changes and each.operation.end == NEVER}
     timeline = recording.log or continued(found.order, seen, recording.watches)
+    expired = [*find_expiries(found.order, timeline)] if recording.renewals else []
     uncertain = keys_of_other_writers(recording) if found.order and timeline.guessed_between(1, NEVER) else None
     known = Known(timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain, found.order)
     responses = sum(len(each.responses or ()) for each in recording.watches)

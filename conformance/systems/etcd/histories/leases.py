@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -23,11 +23,11 @@ class Leases:
         """When each lease was granted or renewed, and until when it lives at least."""
         self._kept: dict[int, tuple[int, int]] = {}
         """When a client has last learned that a lease was granted or renewed, and until when it lives at least."""
-        self._revoked: set[int] = set()
+        self._revoked: Counter[int] = Counter()
 
     def revoke(self, lease: int) -> None:
         """Take a request to revoke a lease: from now on it may be gone."""
-        self._revoked.add(lease)
+        self._revoked[lease] += 1
 
     def take(self, exchange: Exchange, request: Request, asked_ms: int, now_ms: int) -> int:
         """Take an answer. Returns how long a lease should still have lived that is said to be gone, or else 0."""
@@ -42,6 +42,9 @@ class Leases:
                 suspects = [exchange.req.id]
             case recorded.LeaseTimeToLive() if exchange.resp is not None and exchange.resp.ttl < 0:
                 suspects = [exchange.req.id]
+            case recorded.LeaseRevoke() if exchange.err is not None and NOT_FOUND in exchange.err.msg:
+                self._revoked[exchange.req.id] -= 1
+                suspects = [exchange.req.id]
             case _ if exchange.err is not None and NOT_FOUND in exchange.err.msg and request.txn is not None:
                 suspects = [step.put.lease_id for step in request.txn.steps() if step.put and step.put.lease_id]
             case _:
@@ -50,7 +53,7 @@ class Leases:
 
     def _left_ms(self, lease: int, asked_ms: int, now_ms: int) -> int:
         known_ms, until = self._kept.get(lease, (0, 0))
-        return max(0, until - now_ms) if known_ms < asked_ms and lease not in self._revoked else 0
+        return max(0, until - now_ms) if known_ms < asked_ms and self._revoked[lease] <= 0 else 0
 
 
 class Terms:

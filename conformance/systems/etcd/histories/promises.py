@@ -7,12 +7,11 @@ from functools import partial
 from itertools import chain
 
 from kubeproof.conformance.systems.etcd.histories.causality import revision_causal
-from kubeproof.conformance.systems.etcd.histories.leases import may_delete
+from kubeproof.conformance.systems.etcd.histories.expiry import lease_kept, leases_end
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
     NEVER,
     NO_VERSION,
-    PUT,
     Operation,
     Pair,
     Range,
@@ -23,7 +22,7 @@ from kubeproof.conformance.systems.etcd.histories.store import Store, Wrong, com
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watches import WATCH_PROMISES, Broken, Known
 from kubeproof.conformance.systems.etcd.histories.watches import Promise as WatchPromise
-from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response
+from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent
 
 Promise = Callable[[Recording, Known], Iterator[Broken]]
 
@@ -125,27 +124,6 @@ def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
                 break
 
 
-def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
-    """A lease ends by itself only when its time to live is over, counted from its last renewal.
-
-    Where a request without an answer may have deleted the keys instead, a watch shows nothing.
-    """
-    expired = dict(known.expired)
-    for watch in recording.watches if expired else ():
-        for response in watch.responses or ():
-            lease = expired.pop(response.revision, None)
-            renewed = [until for begun, until in recording.renewals.get(lease or 0, ()) if begun < response.time]
-            if renewed and response.time < max(renewed) and not _may_be_deleted(response, recording):
-                yield Broken(response, f"lease {lease} has expired {max(renewed) - response.time} ms too early")
-
-
-def _may_be_deleted(response: Response, recording: Recording) -> bool:
-    """Whether a request without an answer may have deleted a key whose deletion is the last that a response shows."""
-    deleted = [event.key for event in response.events or () if event.type != PUT and event.revision == response.revision]
-    unknown = (each for each in recording.operations if each.end == NEVER)
-    return any(may_delete(each.request, key) for each in unknown for key in deleted)
-
-
 def _of_watches(promise: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:
     for watch in recording.watches:
         if watch.responses:
@@ -155,6 +133,7 @@ def _of_watches(promise: WatchPromise, recording: Recording, known: Known) -> It
 OTHER_PROMISES: tuple[Promise, ...] = (
     watch_alive,
     lease_kept,
+    leases_end,
     serializable_revision,
     serializable_stale,
     revision_monotone,

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import Begin
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
@@ -29,6 +30,10 @@ class Recording(NamedTuple):
     begin: Begin = Begin()
     renewals: Mapping[int, Sequence[tuple[int, int]]] = {}
     """When each lease was granted or renewed, and until when it lives at least; both in milliseconds."""
+    deadlines: Mapping[int, Sequence[Deadline]] = {}
+    """Of the leases that must have expired before the last response."""
+    times: Mapping[int, int] = {}
+    """The milliseconds of the calls and ends of operations in a Run."""
     compared: Mapping[str, Sequence[Broken]] = {}
     """The promises that the reader has compared responses with, in fields that operations lack, each with what breaks it."""
     awaited: Sequence[Watch] = ()

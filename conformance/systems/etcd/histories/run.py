@@ -13,6 +13,7 @@ from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline, Deadlines, Period, find_missed, list_alive
 from kubeproof.conformance.systems.etcd.histories.exchanges import answer_of, forget_versions, inner_revisions, request_of
 from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request
@@ -55,14 +56,17 @@ class _Reader:
         """Reads that were rejected for their revision."""
         self._headers: list[Response] = []
         self._exchanges: list[tuple[Exchange, Request]] = []
-        self._ends: list[int] = []
-        """The line of each exchange's response."""
+        self._places: list[tuple[int, int]] = []
+        """The lines of each exchange's request and response."""
+        self._times: dict[int, int] = {}
+        """The milliseconds of these lines."""
         self._lines: dict[int, int] = {}
         self._calls: dict[str, tuple[int, dict[str, Any]]] = {}
         self._now = 0
         self._revisions: list[tuple[int, int]] = [(0, begin.revision)]
         """The time of each answer, and its revision."""
         self._leases = Leases()
+        self._deadlines = Deadlines(is_shared=begin.is_shared)
         self._watchers = Watchers(self._note)
         self._compared: dict[str, list[Broken]] = {}
 
@@ -76,7 +80,7 @@ class _Reader:
             raise InvalidInput(self._path, line, f"args.{error}") from error
 
     def _take(self, line: int, event: RunEvent) -> None:
-        """Take an event. Those of members and faults say nothing of the store."""
+        """Take an event. Those of members and faults say only how long leases may live."""
         args = event.args or {}
         self._now = event.time_ms or self._now
         match event.action:
@@ -97,6 +101,8 @@ class _Reader:
                 self._watchers.request(event.actor, args.get("req"), line, self._now)
             case "watch_response":
                 self._watchers.response(event.actor, args.get("resp"), line, self._now)
+            case _:
+                self._deadlines.take_event(event.action, event.actor, args, self._now)
 
     def _answer(self, actor: str, call: int, request: dict[str, Any], end: int, answer: dict[str, Any]) -> None:
         exchange: Exchange = msgspec.convert(
@@ -108,7 +114,10 @@ class _Reader:
         given = Answer() if is_unknown else answer_of(exchange)
         asked = request_of(exchange)
         self._exchanges.append((exchange, asked))
-        self._ends.append(end)
+        self._places.append((call, end))
+        self._times[end] = self._now
+        self._times[call] = request["time"]
+        self._deadlines.take_exchange(exchange, str(request.get("member")), request["time"], self._now)
         if left_ms := self._leases.take(exchange, asked, request["time"], self._now):
             self._blame("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
         operation = Operation(asked, call, given or Answer(), NEVER if is_unknown else end, client)
@@ -149,9 +158,28 @@ class _Reader:
         if self._leases.renewals:
             self._compared["lease_terms"] = []
         terms = Terms(self._exchanges)
-        for (exchange, _), line in zip(self._exchanges, self._ends, strict=True):
+        for (exchange, _), (_, line) in zip(self._exchanges, self._places, strict=True):
             if problem := terms.problem(exchange):
                 self._blame("lease_terms", line, problem)
+
+    def _compare_deadlines(self) -> dict[int, list[Deadline]]:
+        """Check the responses that are no part of the order. Return the deadlines of the leases that no client has revoked."""
+        answered = (self._times[each.call] for each in self._operations if each.end != NEVER)
+        deadlines = self._deadlines.compute(self._now)
+        unreported = dict(deadlines)
+        for (exchange, _), (call, end) in zip(self._exchanges, self._places, strict=True):
+            if not unreported:
+                break
+            for lease in list_alive(exchange, is_current=self._deadlines.has_one_member):
+                if missed := find_missed(unreported.get(lease, ()), Period(self._times[call], self._times[end])):
+                    del unreported[lease]
+                    self._blame("leases_end", end, f"lease {lease} still exists, although {missed.cause}")
+        last_ms = max(answered, default=0)
+        return {
+            lease: same
+            for lease, same in deadlines.items()
+            if any(not each.is_revoked and each.due_ms < last_ms for each in same)
+        }
 
     def recording(self) -> Recording:
         """All that was recorded. Requests without a return have no answer."""
@@ -167,6 +195,7 @@ class _Reader:
             self._compare_terms()
             if self._rejected or watchers.compactions:
                 self._compared["error_justified"] = [*unjustified(self._rejected, watchers.compactions, self._operations)]
+        deadlines = self._compare_deadlines() if self._leases.renewals else {}
         long_ago = self._now - SILENT_MS
         return Recording(
             self._operations,
@@ -177,6 +206,8 @@ class _Reader:
             lambda item: (self._path, self._lines[id(item)]),
             begin=self._begin._replace(expiring=frozenset(self._leases.renewals)),
             renewals=self._leases.renewals,
+            deadlines=deadlines,
+            times=self._times,
             compared=self._compared,
             awaited=watchers.awaited_since(long_ago),
             settled=max((revision for time, revision in self._revisions if time < long_ago), default=0),

@@ -33,6 +33,7 @@ class Shown(NamedTuple):
     expired: bool = False
     lease_terms: bool = False
     errors: bool = False
+    overdue: bool = False
 
 
 SUBJECTS = {
@@ -56,6 +57,7 @@ SUBJECTS = {
     CAUSAL: ("sightings", "responses of watches, nor reads that may be stale"),
     "lease_terms": ("lease_terms", "responses with the TTL of a lease"),
     "error_justified": ("errors", "rejected reads or watches"),
+    "leases_end": ("overdue", "responses long after the TTL of a lease"),
 }
 """For each property its field of Shown, and its subject in words. Of several violations, the first is the main one."""
 
@@ -83,12 +85,17 @@ def shown_by(recording: Recording, known: Known) -> Shown:
         stale_reads=bool(recording.stale_reads),
         awaited=any(next(known.timeline.between(each.first, recording.settled), None) for each in recording.awaited),
         expired=any(lease in recording.renewals for _, lease in known.expired),
+        overdue=bool(recording.deadlines),
     )
 
 
 def lacking_in(recording: Recording, shown: Shown, *, is_ordered: bool) -> dict[str, str]:
     """The promises that a recording could not have broken, each with what it lacks. `is_ordered`: it is linearizable."""
-    needy = () if is_ordered else (CAUSAL,) if recording.log else (CAUSAL, "serializable_revision", "serializable_stale")
+    needy: list[str] = []
+    if not is_ordered:
+        needy += CAUSAL, "leases_end"
+        if not recording.log:
+            needy += "serializable_revision", "serializable_stale"
     absent = {name: f"no {subject}" for name, (field, subject) in SUBJECTS.items() if not getattr(shown, field)}
     lacking = dict.fromkeys(needy, "no legal order of the operations") | absent | dict(recording.lacking)
     return {name: reason for name, reason in lacking.items() if name not in recording.compared}

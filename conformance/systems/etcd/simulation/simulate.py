@@ -122,7 +122,8 @@ class _Simulation:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
         seen = [(each.property, each.reason) for each in judged.violations]
         lacking = {**judged.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
-        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
+        lacking = {name: why for name, why in lacking.items() if name not in ALWAYS_CHECKED}
+        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
         held += [name for name in (*ALWAYS_CHECKED, *LACKING) if name not in lacking]
         if violations := [*seen, *self._members.broken, *problems(self._cluster.etcd, watchers)]:
             return self._violated(violations, held, lacking)

@@ -91,6 +91,7 @@ def test_a_good_report(tmp_path: Path, indent: int | None) -> None:
         "error_justified": "no rejected reads or watches",
         "watch_alive": "no watches that were open for long enough",
         "lease_kept": "no leases that have expired",
+        "leases_end": "no responses long after the TTL of a lease",
     }
 
 

@@ -126,6 +126,69 @@ def test_runs(tmp_path: Path, events: list[dict[str, Any]], broken: str | None) 
     assert (result.verdict, result.property) == ("violated" if broken else "holds", broken), result.message
 
 
+def happens(ms: int, action: str, *members: str, **args: Any) -> list[dict[str, Any]]:
+    return [{"action": action, "actor": each, "time_ms": ms, "args": args} for each in members]
+
+
+def finds(ms: int, **options: Any) -> list[dict[str, Any]]:
+    return call(ms, "Range", {"key": "a", **options}, resp=resp(2, count=1, kvs=[KV]))
+
+
+def renews(ms: int) -> list[dict[str, Any]]:
+    return call(ms, "LeaseKeepAlive", {"ID": 7}, resp=resp(2, ID=7, TTL=10))
+
+
+ONE, THREE = happens(8, "start", "m1"), happens(8, "start", "m1", "m2", "m3")
+HOUR = 3_600_000
+NOT_FOUND = {"code": 5, "msg": "etcdserver: requested lease not found"}
+GRANT_AGAIN = call(10_200, "LeaseGrant", {"TTL": 10, "ID": 7}, resp=resp(3, ID=7, TTL=10))
+ENDS = {
+    "a read finds its key": ([*THREE, *finds(HOUR)], "leases_end"),
+    "the revision has not moved": ([*THREE, *call(HOUR, "Range", {"key": "b"}, resp=resp(2))], "leases_end"),
+    "it is renewed": ([*THREE, *renews(HOUR)], "leases_end"),
+    "it has time left": (call(HOUR, "LeaseTimeToLive", {"ID": 7}, resp=resp(2, ID=7, TTL=3, grantedTTL=10)), "leases_end"),
+    "a sole member lists it": ([*ONE, *call(HOUR, "LeaseLeases", {}, resp=resp(2, leases=[{"ID": 7}]))], "leases_end"),
+    "a sole member has its key": ([*ONE, *finds(HOUR, serializable=True)], "leases_end"),
+    "a sole member has no election": ([*ONE, *finds(25_000)], "leases_end"),
+    "a minority is down": ([*THREE, *happens(9, "crash", "m3"), *finds(HOUR)], "leases_end"),
+    "the restart comes too late": (
+        [*ONE, *happens(HOUR, "crash", "m1"), *happens(HOUR, "start", "m1"), *finds(HOUR)],
+        "leases_end",
+    ),
+    "it is renewed long after its revocation": (
+        [*call(9, "LeaseRevoke", {"ID": 7}, resp=resp(3)), expiry(11)[0], *renews(20_000)],
+        "leases_end",
+    ),
+    "it has expired": ([*expiry(10_100), *call(HOUR, "Range", {"key": "a"}, resp=resp(3))], None),
+    "one of three members may be stale": ([*THREE, *finds(HOUR, serializable=True)], None),
+    "three members may have an election": ([*THREE, *finds(25_000)], None),
+    "it is kept alive": ([*ONE, *(each for ms in range(8_000, 80_000, 8_000) for each in renews(ms)), *finds(80_000)], None),
+    "leaders change": ([*THREE, *(happens(ms, "move_leader", "m1")[0] for ms in range(0, 80_000, 8_000)), *finds(80_000)], None),
+    "a majority is down": ([*THREE, *happens(9, "crash", "m2", "m3"), *happens(HOUR, "start", "m2"), *finds(HOUR + 9_000)], None),
+    "its member is paused": ([*ONE, *happens(9, "pause", "m1"), *happens(HOUR, "resume", "m1"), *finds(HOUR + 1)], None),
+    "a fault lasts": ([*happens(9, "fault", "environment", name="partition", seconds=3600), *finds(HOUR)], None),
+    "requests time out": ([*call(20_000, "Range", {"key": "a"}, unknown="timeout"), *finds(45_000)], None),
+    "its id is granted again": ([*expiry(10_100), *GRANT_AGAIN, *call(10_300, "Range", {"key": "a"}, resp=resp(3))], None),
+    "its id is granted again before the watch tells": ([*expiry(10_100)[1:], *GRANT_AGAIN, expiry(10_300)[0]], None),
+    "only a watch shows an early end": (expiry(5_000)[:1], "lease_kept"),
+    "only a read shows an early end": (expiry(4_000)[1:], "lease_kept"),
+    "only a read shows a timely end": (expiry(10_100)[1:], None),
+    "a revocation does not find it": (call(9, "LeaseRevoke", {"ID": 7}, err=NOT_FOUND), "lease_kept"),
+}
+
+
+@pytest.mark.parametrize(("events", "broken"), ENDS.values(), ids=ENDS)
+def test_a_lease_ends_and_not_early(tmp_path: Path, events: list[dict[str, Any]], broken: str | None) -> None:
+    result = judged(tmp_path / "run.ndjson", [*START, *events])
+    assert (result.verdict, result.property) == ("violated" if broken else "holds", broken), result.message
+
+
+@pytest.mark.parametrize(("ms", "is_checked"), [(11_000, False), (HOUR, True)])
+def test_the_end_of_a_lease_is_checked_only_long_after_its_ttl(tmp_path: Path, ms: int, is_checked: bool) -> None:
+    result = judged(tmp_path / "run.ndjson", [*START, *expiry(10_100), *call(ms, "Range", {"key": "a"}, resp=resp(3))])
+    assert ("leases_end" in result.details["properties"]) == is_checked
+
+
 @pytest.mark.parametrize(
     ("events", "message"),
     [
