@@ -13,6 +13,7 @@ from typing import NamedTuple, cast
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
+from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
@@ -93,9 +94,11 @@ class _Installation:
         controllers += [resource_quota(DEFAULT)] * any("hard" in each.value.get("spec", {}) for each in change.stored)
         prepare(self._server, change)
         self._manager = ControllerManager(controllers, self._handle, lambda: None)
+        self._processes = Processes(self._handle, lambda: self._now)
+        self._processes.start("kube-controller-manager", lambda _handle, _notify: self._manager)
 
     def run(self) -> Installed:
-        self._settle()
+        self._processes.converge()
         for each in (*self._change.volumes, *self._change.workloads):
             apply(self._server, each)
         wait_s = ROUND_S + max(each.value["spec"].get("minReadySeconds", 0) for each in self._change.workloads)
@@ -103,7 +106,7 @@ class _Installation:
         while quiet < 2:  # The first round without a change may have started a timer.
             self._now += wait_s
             self._result.rejections.clear()
-            self._settle()
+            self._processes.converge()
             quiet = 0 if self._remove_deleted() or self._place_pending() else quiet + 1
         pods = {pod.uid: (workload, pod) for workload, pod in self._pods() if workload}
         self._result.kept = [(ref, pod) for uid, (ref, pod) in pods.items() if uid not in self._result.attempts]
@@ -112,12 +115,8 @@ class _Installation:
 
     # ---- controllers
 
-    def _settle(self) -> None:
-        while self._manager.update(self._now):
-            for _ in self._manager.sync(self._now):
-                self._limits.check()
-
     def _handle(self, request: Request) -> Response:
+        self._limits.check()
         resource = requests.collection_of(request.path)[0] if request.method == "POST" else None
         if resource == PODS and self._pending >= PENDING_MAX:
             return Response(429, {"message": "too many pods are pending"})

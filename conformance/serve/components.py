@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
-from kubeproof.impl.client.process import Running, Start
+from kubeproof.impl.client.process import Start
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
 from kubeproof.impl.node import Kubelet
@@ -57,7 +57,7 @@ class Components(Processes):
         self._changed = asyncio.Event()
         super().__init__(lambda request: handler.handle(request)[1], now, self._changed.set)
         for number, start in enumerate(components):
-            self.start(number, start)
+            self.start(str(number), start)
 
     async def run(self) -> None:
         """Run until the task is cancelled. Requests of other clients are answered in between."""
@@ -79,12 +79,11 @@ class Components(Processes):
 
     def _idle_s(self) -> float:
         """How long there is nothing to do if nothing changes."""
-        time = self.next_time()
-        return PERIOD_S if time is None else max(0.0, time - self._now())
+        return max(0.0, self.next_time() - self._now())
 
-    def _work(self, process: Running) -> Iterator[None]:
+    def _take_turn(self, name: str) -> Iterator[None]:
         """Run a component. An error in one does not end the others (client-go, HandleCrash)."""
         try:
-            yield from super()._work(process)
+            yield from super()._take_turn(name)
         except Exception as error:
-            note_error(process.user_agent, error)
+            note_error(self._running[name].user_agent, error)

@@ -93,12 +93,10 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
 
         starts = [partial(Pausing, each, handler) for each in options.components(identity.certificate.decode())]
         components = Components(starts, handler, time.time)
-        for _ in components.sync():
-            pass
+        components.converge(syncs=True)
         for manifest in options.manifests:
             apply(manifest, lambda request: handler.handle(request)[1])
-            for _ in components.settle():
-                pass
+            components.converge()
         handler.require_intact()
 
         async def background() -> None:

@@ -7,6 +7,7 @@ import json
 import time
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
+from math import inf
 from random import Random
 from typing import NamedTuple
 
@@ -124,11 +125,7 @@ class Cluster:
     def converge(self) -> None:
         """Run the components until they are done, and take the result as the state from which the test begins."""
         self.begin_step(0)
-        for _ in self.components.sync():
-            pass
-        while self.jump():
-            for _ in self.components.sync():
-                pass
+        self.components.converge(self.jump, syncs=True)
         self._base, self.writes, self.versions = dict(self.objects), [], []
         self.begin_step(0)
 
@@ -178,7 +175,8 @@ class Cluster:
         is_scheduling = self.now < self._follow_up and any(map(_is_unscheduled, self.objects.values()))
         if not (is_scheduling or self.now < self._awake_until or any(time <= limit for time in timers)):
             return False
-        self.now = max(self.now, self.components.next_time() or self.now) + 0.001
+        due = self.components.next_time()
+        self.now = (due if self.now < due < inf else self.now) + 0.001
         return True
 
     def _started(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:

@@ -44,8 +44,7 @@ def _prepared(operator: Operator) -> Prepared:
     cluster.converge()
     for manifest in operator.setup:
         apply(_without_authorities(manifest), cluster.read, warnings.append)
-        for _ in cluster.components.settle():
-            pass
+        cluster.components.converge()
     cluster.stay_awake(ROUTES_S)
     cluster.converge()
     token = _token(cluster, operator.service_account) if operator.service_account else ""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, MutableSequence
+from collections.abc import MutableSequence
 from random import Random
 from typing import NamedTuple
 
@@ -29,7 +29,7 @@ class Sent(NamedTuple):
     response: Response
 
 
-class Cluster:
+class Cluster(Processes):
     """An API server and processes by name. All that is to be done at a time is done before time goes on."""
 
     def __init__(self, seed: int = 0) -> None:
@@ -37,8 +37,7 @@ class Cluster:
         self.writes: MutableSequence[Sent] = []
         """Those that have changed something, except for leases and events."""
         self._server = Alone(lambda: timestamp(self.now), Random(seed), libraries=LIBRARIES)
-        processes = self._processes = Processes(self.send, lambda: self.now)
-        self.start, self.stop = processes.start, processes.stop
+        super().__init__(self.send, lambda: self.now, rounds_max=ROUNDS_MAX)
         self._changed_at, self._revision = self.now, 0
 
     def send(self, request: Request) -> Response:
@@ -50,28 +49,18 @@ class Cluster:
             self._changed_at = self.now
         return response
 
-    def settle(self) -> None:
-        """Let all processes work until there is nothing to do at this time. Raises Unrest."""
-        for _ in self._processes.settle(ROUNDS_MAX):
-            pass
-
     def run_for(self, seconds: float) -> None:
         """Let time pass."""
         end = self.now + seconds
-        self._run_until(lambda: end, end)
+        self.converge(lambda: self._advance(end))
 
     def rest(self, seconds: float, longest_s: float) -> None:
         """Let time pass, at least some seconds, and until nothing has changed for a while."""
         least, most = self.now + seconds, self.now + longest_s
-        self._run_until(lambda: max(least, self._changed_at + QUIET_S), most)
+        self.converge(lambda: self._advance(min(max(least, self._changed_at + QUIET_S), most)))
 
-    def _run_until(self, end: Callable[[], float], latest: float) -> None:
-        self.settle()
-        while True:
-            time = self._processes.next_time()
-            end_ = min(max(end(), self.now), latest)
-            if time is None or time > end_:
-                self.now = end_
-                return
-            self.now = max(self.now, time)
-            self.settle()
+    def _advance(self, end: float) -> bool:
+        """Move the clock to the next timer, but not beyond a time. Returns whether a timer is due."""
+        time, end = self.next_time(), max(end, self.now)
+        self.now = max(self.now, min(time, end))
+        return time <= end

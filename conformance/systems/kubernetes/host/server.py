@@ -29,6 +29,11 @@ class ReportingServer(Alone):
         self._decoder = Decoder()
         super().__init__(now, random, libraries=LIBRARIES, **options)
 
+    @property
+    def revision(self) -> int:
+        """That of the latest write."""
+        return self.store.store.revision
+
     def handle(self, request: Request, webhooks: Webhooks = Webhooks.SKIPPED) -> Response:
         """Serve a request."""
         return self.run_for(request, self.api.handle(request, self.context(webhooks)))

@@ -12,6 +12,7 @@ from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.host.driver import Processes, Unrest, by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -36,7 +37,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DIS
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.manager import ControllerManager
-from kubeproof.impl.client.process import Running
 from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
@@ -110,7 +110,7 @@ class _Cloud(Cloud):
         return self._call(call, partial(super().answer, call, now))
 
 
-class Execution:
+class Execution(Processes):
     """The execution of the actions after a `setup`, or of the setup itself if there is none.
 
     `offers` has the faults of the `kinds` that could follow the given `faults`, by the number of steps before them.
@@ -128,9 +128,9 @@ class Execution:
         self._rivals: list[Send | None] = []
         """What comes before each further access of the request that is being interrupted."""
         self.history = self._history(setup)
-        self._api: Api = Api(self.history, script, setup._api.transactions if setup else (), self._before_access, self._written)
+        self._api: Api = Api(self.history, script, setup._api if setup else None, self._before_access, self._written)
+        super().__init__(self._api.handle, lambda: self.history.now, order=by_priority, rounds_max=PASSES_MAX)
         self._starts = starts(script, self.history)
-        self._processes: dict[str, Running] = {}
         self._connections: dict[str, list[Connection]] = {}
         self._faulty: dict[Connection, tuple[int, str]] = {}
         """Each faulty watch recovers when so many actions are left. The text names it."""
@@ -138,8 +138,11 @@ class Execution:
         """The watches that have had their chance of a fault during the present action."""
         self._delay, self._failing = Delay(()), Fail()
         self._is_reading = self._is_converging = False
-        with suppress(_Violated):
-            self._run()
+        try:
+            with suppress(_Violated):
+                self._run()
+        except Unrest:
+            self.steps.append(Step("livelock", "the processes still work", self.history.objects, violated=frozenset([QUIESCENT])))
 
     def _history(self, setup: Execution | None) -> History:
         cloud = _Cloud(self._call_cloud)
@@ -199,7 +202,7 @@ class Execution:
 
     def _send_as_user(self, request: Request, *, is_forbidden: bool) -> None:
         read, self.history.read = self.history.read, self.history.count
-        transactions = len(self._api.transactions)
+        revision = self._api.revision
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
         self.history.responses += (response.body,)
@@ -207,7 +210,7 @@ class Execution:
             said = sentences.of_request(request, response)
             sentence = sentences.sentence("user", [said]) if said else f"user reads {request.url} with status {response.code}"
             assert not self._is_setup, response.body["message"]
-            outcome = Outcome(request, response.code, len(self._api.transactions) > transactions, response.body)
+            outcome = Outcome(request, response.code, self._api.revision > revision, response.body)
             name = "rejection" if response.code >= 400 else "acceptance"
             self._note(name, sentence, FORBIDDEN if is_forbidden else RESPONSE, outcome)
 
@@ -233,42 +236,40 @@ class Execution:
             connection.close()
             self._faulty.pop(connection, None)
         self._connections[name] = []
-        process = self._processes[name] = self._starts[name](partial(self._send, name), lambda: None)
+        process = self._running[name] = self._starts[name](partial(self._send, name), lambda: None)
         if isinstance(process, ControllerManager):
             self.history.views[name] = process.view
 
     def _pass(self, seconds: float) -> None:
         end = self.history.now + seconds
         while self.history.now < end:
-            self.history.now = max(self.history.now, min([end, *self._times()]))
+            self.history.now = max(self.history.now, min(end, self.next_time()))
             self._work()
             if not self._faulty:
                 self._catch_up()
 
-    def _times(self) -> Iterator[float]:
-        return (time for process in self._processes.values() if (time := process.next_time()) is not None)
-
     def _work(self) -> None:
         """Let the processes work until nothing is due but what waits for a later time."""
         end = self.history.now + RETRIES_S
-        if SCHEDULER in self._processes:  # it looks at the time without being notified
-            self._processes[SCHEDULER].update(self.history.now)
-            self._sync(SCHEDULER)
-        for _ in range(PASSES_MAX):
-            if busy := next((name for name, process in self._processes.items() if process.update(self.history.now)), None):
-                self._sync(busy)
-            elif (time := min(self._times(), default=end)) < end:
-                self.history.now = max(self.history.now, time)
-            else:
-                return
-        self.steps.append(Step("livelock", "the processes still work", self.history.objects, violated=frozenset([QUIESCENT])))
-        raise _Violated
+        if SCHEDULER in self._running:  # it looks at the time without being notified
+            self._running[SCHEDULER].update(self.history.now)
+            for _ in self._take_turn(SCHEDULER):
+                pass
+        self.converge(lambda: self._advance(end))
 
-    def _sync(self, name: str) -> None:
+    def _advance(self, end: float) -> bool:
+        """Move the clock to the next timer before a time. Returns whether there is one."""
+        time = self.next_time()
+        if time <= self.history.now:
+            raise Unrest("a timer is due, but no process has work")
+        if time < end:
+            self.history.now = time
+        return time < end
+
+    def _take_turn(self, name: str) -> Iterator[None]:
         self._is_reading = False
         try:
-            for _ in self._processes[name].sync(self.history.now):
-                pass
+            yield from super()._take_turn(name)
         except _Crashed:
             self._start(name)
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from collections.abc import Sequence
 from functools import cache, lru_cache
 from random import Random
 from typing import NamedTuple
@@ -14,19 +15,15 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, stored
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT
-from kubeproof.impl.apiserver import storage
-from kubeproof.impl.apiserver.bootstrap import bootstrap
+from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import Object, collection_of
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
-from kubeproof.impl.store.requests import Request as StoreRequest
-from kubeproof.impl.store.requests import Response as StoreResponse
 
 NEW = "pod-999"
 
@@ -71,17 +68,25 @@ def storage_key(item: Item) -> str:
     return f"/registry/{item.collection}/{'' if item.collection == 'nodes' else f'{DEFAULT}/'}{item.name}"
 
 
-class Api:
+class Api(Alone):
     """Serves requests about single objects."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
         self._has_scalings = has_scalings
-        self._store, self._events = Server.alone(), list[Event]()
-        self._server = ApiServer(storage.WatchCaches(self._store.store.revision), bugs=bugs)
-        storage.run(bootstrap(self._server, Context(timestamp(NOW), Random(0))), self._do)
-        self._handle(ACCOUNT.request())
+        self._events: list[Event] = []
+        super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs)
+        self.handle(ACCOUNT.request())
         self.serve = cache(self._renamed)
         self._by_shape = cache(self._served)
+
+    def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
+        """Each request draws the same random numbers, so that its outcome does not depend on earlier ones."""
+        return Context(timestamp(NOW), Random(0), webhooks=webhooks)
+
+    def after_write(self, events: Sequence[Event]) -> None:
+        """Keep the events."""
+        super().after_write(events)
+        self._events += events
 
     def _renamed(self, request: Item, before: Item | None, token: str) -> Served:
         """Serve a request about an object. If it creates a pod, that has this token."""
@@ -98,10 +103,10 @@ class Api:
         """Store the object, serve the request, and take the outcome out of the store again."""
         if before is not None:
             value = before.value | {"metadata": before.value["metadata"] | {"resourceVersion": ""}}
-            self._do(PutRequest(storage_key(before).encode(), json.dumps(value).encode()))
+            self.access_store(PutRequest(storage_key(before).encode(), json.dumps(value).encode()))
         self._events.clear()
-        version = f'"resourceVersion": "{self._store.store.revision}"'
-        response = self._handle(request_of(Item(request.text.replace(LATEST, version))))
+        version = f'"resourceVersion": "{self.store.store.revision}"'
+        response = self.handle(request_of(Item(request.text.replace(LATEST, version))))
         token, after = NEW if before is None else before.uid, before
         keys = {each.kv.key for each in self._events} | ({storage_key(before).encode()} if before else set())
         assert len(keys) < 2, f"a request has changed several objects: {request.value['url']}"
@@ -109,20 +114,10 @@ class Api:
             last = self._events[-1]
             after = None if last.type is EventType.DELETE else self._stored(json.loads(last.kv.value), token)
         for key in keys:
-            self._do(DeleteRangeRequest(key))
+            self.access_store(DeleteRangeRequest(key))
         is_status = response.body["kind"] == "Status"
         return Served(response.code, Item.of(response.body) if is_status else self._stored(response.body, token), after)
 
     def _stored(self, value: Object, token: str) -> Item:
         item = stored(value, token)
         return item if self._has_scalings else reductions.without_availability(item)
-
-    def _handle(self, request: Request) -> Response:
-        return storage.run(self._server.handle(request, Context(timestamp(NOW), Random(0))), self._do)
-
-    def _do(self, request: StoreRequest) -> StoreResponse | StoreError:
-        applied = self._store.do(request, 0)
-        if applied.events:
-            self._server.caches.observe(applied.events, self._store.store.revision)
-            self._events += applied.events
-        return applied.answer
