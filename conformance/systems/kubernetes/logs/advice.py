@@ -45,6 +45,8 @@ _ADVICE = {
         "Raft does not allow this: a member was started with --force-new-cluster or peers.json while the others were running. "
         "Stop one side, delete its data, and add its members again."
     ),
+    "same_hash": "etcd does not allow this. Find the member that differs with etcdctl endpoint hashkv --cluster, and replace it.",
+    "vote_up_to_date": "Raft does not allow this. Update etcd, and compare its members with etcdctl endpoint hashkv --cluster.",
     "monotone_term": _DISK,
     "one_vote_per_term": _DISK,
     "durable_state": _DISK,

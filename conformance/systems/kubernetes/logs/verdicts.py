@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
 from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight
@@ -115,6 +116,8 @@ def _with_components(
         needs |= NEEDS
         raft.check_cluster(cluster, outcomes)
         terms.draw_cluster(cluster, timeline)
+    if report := next((entry for log in logs for entry in log.entries if entry.kind is Kind.CORRUPT), None):
+        outcomes.violated(raft.SAME_HASH, "etcd's members have different data", (report, f"{report.log.name} reports corruption"))
     for entry, violation in outcomes.violations:
         timeline.add("violations", terms.mark_of(entry, Weight.WRONG, violation.reason))
     for lease, beliefs in beliefs_in(logs).items():

@@ -22,7 +22,7 @@ LONGEST_MESSAGE = 1 << 14
 AT_ONCE_S = 1.0
 """Connections that break within this time have one cause."""
 
-_REPEATED = (Kind.HINT, Kind.UNREACHABLE)
+_REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT)
 _LOGGER = re.compile(r"([\w.]*raft): ")
 _SUFFIXES = re.compile(r"(\.(log|txt|json|ndjson|gz|zst|xz|bz2|\d+))+$")
 
@@ -54,6 +54,10 @@ class Entry:
     other: str
     hint: str
     """For hashicorp/raft, the name of the logger, which tells Consul, Nomad and Vault apart."""
+    last: tuple[int, ...] = ()
+    """The term and index of the member's last entry, if the line has them. `offered` are those of a candidate."""
+    offered: tuple[int, ...] = ()
+    commit: int = 0
     count: int = 1
 
     def evidence(self, what: str) -> Evidence:
@@ -101,6 +105,11 @@ class ComponentLogs:
             logger = _LOGGER.search(message.text)
             hint, other = logger[1] if logger else "raft", other.lower()
         entry = Entry(log, line, pattern.kind, *message.time, message.pid, member, int(term) if term else None, other, hint)
+        entry.last = tuple(int(each) for name in ("last_term", "last_index") if (each := groups.get(name)))
+        entry.offered = tuple(int(each) for name in ("offered_term", "offered_index") if (each := groups.get(name)))
+        entry.commit = int(groups.get("commit") or 0)
+        if pattern.kind is Kind.WORKS and log.entries and (log.entries[-1].kind, log.entries[-1].pid) == (Kind.WORKS, entry.pid):
+            entry = max(log.entries.pop(), entry, key=lambda each: each.time)  # Only the latest work of a process matters.
         if pattern.kind in _REPEATED:
             first = log.bursts.get((hint, "" if hint else other))
             if first is not None and abs(entry.time - first.time) < (BURST_S if hint else AT_ONCE_S):

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.messages import Ki
 from kubeproof.conformance.systems.kubernetes.logs.components.raft import Outcomes
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID
 
+_ENDS = (Kind.FAILS, Kind.EXITS, Kind.STOPS)
 ZONES_DIFFER_S = 14 * 60
 """An overlap of this length may be the difference of two time zones, which is at least a quarter of an hour."""
 
@@ -51,6 +52,7 @@ def _beliefs(log: Log) -> Iterator[Belief]:
     held: dict[tuple[str, str], Belief] = {}
     first_of: dict[str, Entry] = {}
     waiting: set[tuple[str, str]] = set()
+    latest: dict[str, Belief] = {}
     for entry in log.entries:
         key, first = (entry.pid, entry.other), first_of.setdefault(entry.pid, entry)
         if entry.kind is Kind.ATTEMPTS:
@@ -59,11 +61,16 @@ def _beliefs(log: Log) -> Iterator[Belief]:
                 if belief.lease == entry.other and belief.restart is None and entry.time > belief.last.time:
                     belief.restart = entry
             held.pop(key, None)
+            latest.pop(entry.pid, None)
+        elif entry.kind is Kind.WORKS and (own_belief := latest.get(entry.pid)):
+            # A request that was in flight may be logged just after the process has stepped down.
+            if not own_belief.is_given_up or entry.time > own_belief.last.time + CLOCKS_DIFFER_S:
+                own_belief.last = entry
         elif entry.kind is Kind.ACQUIRES or (entry.kind in (Kind.RENEWS, Kind.FAILS) and key not in held and key not in waiting):
             waiting.add(key)
-            held[key] = Belief(entry.other, entry if entry.kind is Kind.ACQUIRES else first, entry)
+            held[key] = latest[entry.pid] = Belief(entry.other, entry if entry.kind is Kind.ACQUIRES else first, entry)
             yield held[key]
-        if entry.kind in (Kind.RENEWS, Kind.FAILS, Kind.EXITS, Kind.STOPS):
+        if entry.kind in (Kind.RENEWS, *_ENDS):
             for own in [each for each in held if each[0] == entry.pid and entry.other in ("", each[1])]:
                 held[own].last, held[own].is_given_up, held[own].restart = entry, entry.kind is not Kind.RENEWS, None
                 if held[own].is_given_up:
@@ -100,5 +107,5 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
             f"after {next_.name} has acquired it; only an audit log tells whether both have written",
             (former.first, f"{former.name} is leader"),
             (next_.first, f"{next_.name} acquires the Lease"),
-            (former.last, f"{former.name} {'steps down' if former.is_given_up else 'is still leader'}"),
+            (former.last, f"{former.name} {'steps down' if former.last.kind in _ENDS else 'is still leader'}"),
         )

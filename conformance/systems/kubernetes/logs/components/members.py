@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 
-OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.EXITS)
+OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.WORKS, Kind.EXITS)
 RESTORE_S = 600.0
 """The members of a cluster are restored one after the other, within so many seconds."""
 

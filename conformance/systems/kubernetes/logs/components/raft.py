@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.members import Clu
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 
 ELECTION_SAFETY, ONE_VOTE, MONOTONE_TERM, DURABLE = "election_safety", "one_vote_per_term", "monotone_term", "durable_state"
+UP_TO_DATE, SAME_HASH = "vote_up_to_date", "same_hash"
 
 
 @dataclass(slots=True)
@@ -57,6 +58,7 @@ def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
         if processes[0].is_etcd:
             _check_terms(cluster.name(member), processes, outcomes)
             _check_votes(cluster, member, outcomes)
+            _check_log(cluster.name(member), processes, outcomes)
     for member, entry in cluster.entries():
         if entry.kind is Kind.LOG_LOST:
             reason = f"{cluster.name(member)} has lost entries that it had acknowledged"
@@ -127,3 +129,20 @@ def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
                 outcomes.violated(ONE_VOTE, reason, *both)
         for term in unsent:  # a vote that a crash takes before it is stored was never sent
             del votes[term]
+
+
+def _check_log(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
+    """A log goes back only by a truncation. etcd stores entries before the term, so a start in a term has all earlier ones."""
+    had: Entry | None = None
+    for entry in (each for process in processes for each in process.entries if each.last or each.kind is Kind.TRUNCATES):
+        if entry.last and entry.commit > entry.last[1]:
+            outcomes.violated(DURABLE, f"{name} has lost entries up to its commit index {entry.commit}", _cite_log(entry))
+        elif had and () < entry.last < had.last and (had.term or 0) <= (entry.term or 0) and had.time <= entry.time:
+            outcomes.violated(DURABLE, f"{name} has lost entries that it had stored", _cite_log(had), _cite_log(entry))
+        if () < entry.offered < entry.last:
+            outcomes.violated(UP_TO_DATE, f"{name} votes for a candidate whose log is behind its own", _cite_log(entry))
+        had = entry
+
+
+def _cite_log(entry: Entry) -> tuple[Entry, str]:
+    return entry, f"its log ends with entry {entry.last[1]} of term {entry.last[0]}"

@@ -68,11 +68,12 @@ def saved(folder, logs, logger=zap, wrapper="file", order=1):
     return check_file(str(folder / "all.log" if wrapper in IN_ONE_FILE else folder), None, Limits())
 
 
-def start(second, member, term, cluster="c1"):
+def start(second, member, term, cluster="c1", last=(1, 3), commit=3):
+    stored = f"lastindex: {last[1]}, lastterm: {last[0]}"
     return [
         (second, f"restarting member {member} in cluster {cluster} at commit index 3"),
         (second, f"{member} became follower at term {term}"),
-        (second, f"newRaft {member} [peers: [], term: {term}, commit: 3, applied: 0, lastindex: 3, lastterm: 1]"),
+        (second, f"newRaft {member} [peers: [], term: {term}, commit: {commit}, applied: 0, {stored}]"),
     ]
 
 
@@ -81,10 +82,13 @@ def wins(second, member, term):
     return [(second, f"{text} term {term}") for text in texts]
 
 
-def votes(second, member, candidate, term, kind="MsgVote"):
-    return [
-        (second, f"{member} [logterm: 1, index: 3, vote: 0] cast {kind} for {candidate} [logterm: 1, index: 3] at term {term}")
-    ]
+def votes(second, member, candidate, term, kind="MsgVote", last=(1, 3), offered=None):
+    own, other = (f"logterm: {each[0]}, index: {each[1]}" for each in (last, offered or last))
+    return [(second, f"{member} [{own}, vote: 0] cast {kind} for {candidate} [{other}] at term {term}")]
+
+
+def requests(second, member, term, last):
+    return [(second, f"{member} [logterm: {last[0]}, index: {last[1]}] sent MsgVote request to c at term {term}")]
 
 
 def follows(second, member, leader, term):
@@ -131,6 +135,52 @@ def test_properties_of_etcd(tmp_path, a, b, broken):
     assert violated(saved(tmp_path, cluster(a, b))) == broken
 
 
+VOTED = votes(40, "a", "b", 4, last=(3, 15))
+CONFLICT = 45, "found conflict at index 12 [existing term: 3, conflicting term: 2]"
+RESTORED = 45, "a [commit: 14] restored snapshot [index: 14, term: 2]"
+FORCED = 45, "discarding uncommitted WAL entries"
+RESTARTED = start(40, "a", 3, last=(3, 15), commit=14)
+
+
+@pytest.mark.parametrize(
+    ("a", "b", "broken"),
+    [
+        ([*VOTED, *start(50, "a", 4, last=(3, 15))], (), []),
+        ([*VOTED, *start(50, "a", 4, last=(4, 12))], (), []),
+        ([*VOTED, *start(50, "a", 4, last=(3, 14))], (), ["durable_state"]),
+        ([*VOTED, *start(50, "a", 5, last=(2, 20))], (), ["durable_state"]),
+        ([*requests(40, "a", 4, (3, 15)), *start(50, "a", 4)], (), ["durable_state"]),
+        ([*RESTARTED, *start(50, "a", 3)], (), ["durable_state"]),
+        ([*VOTED, *start(50, "a", 3)], (), []),  # the crash has taken the whole write
+        *(([*VOTED, cause, *start(50, "a", 4, last=(2, 14))], (), []) for cause in (CONFLICT, RESTORED, FORCED)),
+        (start(40, "a", 3, commit=4), (), ["durable_state"]),
+        (votes(40, "a", "b", 4, last=(3, 15), offered=(3, 14)), (), ["vote_up_to_date"]),
+        (votes(40, "a", "b", 4, last=(2, 15), offered=(3, 14)), (), []),
+    ],
+)
+def test_indexes_in_etcds_lines(tmp_path, a, b, broken):
+    assert violated(saved(tmp_path, cluster(a, b))) == broken
+
+
+@pytest.mark.parametrize(
+    ("text", "broken"),
+    [
+        ("found different hash values from remote peer", ["same_hash"]),
+        ("a found data inconsistency with peers", ["same_hash"]),
+        ("Detected compaction hash mismatch", ["same_hash"]),
+        ("alarm CORRUPT raised by peer b", ["same_hash"]),
+        ("failed to apply request: etcdserver: corrupt cluster", ["same_hash"]),
+        ("alarm NOSPACE raised by peer b", []),
+        ("alarm disarmed alarm=CORRUPT", []),
+        ("found different compact revision values from remote peer", []),
+        ("cannot fetch hash from slow remote peer", []),
+        ("initial corruption checking passed; no corruption", []),
+    ],
+)
+def test_etcds_reports_of_corruption(tmp_path, text, broken):
+    assert violated(saved(tmp_path, cluster(a=[(40, text)]))) == broken
+
+
 def test_a_term_that_a_crash_may_have_taken(tmp_path):
     result = saved(tmp_path, cluster(a=[(40, "a became follower at term 4"), *start(50, "a", 3)]))
     assert "may have crashed" in result.details["not_judged"]["monotone_term"]
@@ -156,6 +206,7 @@ def test_hashicorp_raft(tmp_path, won, term, verdict):
 
 ATTEMPTS, ACQUIRES = "attempting to acquire leader lease kube-system/kcm...", "successfully acquired lease kube-system/kcm"
 FAILS = "failed to renew lease kube-system/kcm: timeout"
+BINDS = '"Successfully bound pod to node" pod="default/web-1" node="node-1"'
 
 
 def handover(*end):
@@ -179,6 +230,11 @@ def test_forms_of_electors_logs(tmp_path, wrapper, logger, second, verdict):
         ([(50, "Requested to terminate, exiting")], Verdict.VIOLATED),
         ([(50, "successfully renewed lease kube-system/kcm")], Verdict.VIOLATED),
         ([(3630, FAILS)], Verdict.UNKNOWN),  # another time zone
+        ([(30, BINDS), (50, BINDS)], Verdict.VIOLATED),
+        ([(50, '"Too few replicas" replicaSet="default/web" need=2 creating=2')], Verdict.VIOLATED),
+        ([(25, FAILS), (50, BINDS)], Verdict.VIOLATED),  # it does not exit
+        ([(20, BINDS), (25, FAILS), (26, BINDS)], Verdict.HOLDS),
+        ([(30, BINDS), (60, ATTEMPTS)], Verdict.HOLDS),
     ],
 )
 def test_how_a_leader_ends(tmp_path, end, verdict):
