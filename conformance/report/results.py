@@ -29,6 +29,8 @@ _SINGULAR = {"entries committed": "entry committed"} | {
     each: each[:-1] for each in ("states", "steps", "events", "tests", "elections")
 }
 
+HAZARDS_SHOWN = 3
+
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
     """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
@@ -120,6 +122,9 @@ def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     lines = lines_for_people(result, all_violations=all_violations)
     if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
         lines.append(f"          not checked: {printable(', '.join(not_judged))}")
+    for hazard in cast(Sequence[Mapping[str, Any]], result.details.get("former_leaders", ()))[:HAZARDS_SHOWN]:
+        [line] = hazard["evidence"]
+        lines.append(printable(f"          hazard: {line['file']}:{line['line']}: {hazard['property']}: {hazard['message']}"))
     for rule, names in cast(Mapping[str, Sequence[str]], result.details.get("audit_rules", {})).items():
         lines.append(f"          audit rule for {', '.join(names)}: {rule}")
     return lines

@@ -62,7 +62,7 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     hazards = [
         {
             "property": id_,
-            "message": f"{sentence}, while a former leader is still active",
+            "message": f"{sentence}. Kubernetes allows this: a former leader is still active",
             "evidence": [Evidence(*files.place(place), "this write")._asdict()],
         }
         for id_, sentence, place in controllers.hazards

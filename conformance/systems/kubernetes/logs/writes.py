@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Any, TypedDict
 
 import msgspec
@@ -116,7 +117,7 @@ class Writes:
             request = None
         if request and request.verb == "delete" and version.before and is_first_step_of_deletion(version.before):
             self._note_first_step(version.before, request)
-        self._waiting.append(_Waiting(version, request, request.began if request else float("inf")))
+        self._waiting.append(_Waiting(version, request, request.began if request else inf))
 
     def take_outcome(self, outcome: Outcome) -> None:
         """Take the next response without a version."""
@@ -140,8 +141,8 @@ class Writes:
 
     def end(self) -> None:
         """Add the writes that still wait."""
-        self._flush(float("inf"))
-        self._infer_until(float("inf"))
+        self._flush(inf)
+        self._infer_until(inf)
 
     # ---- the order of writes
 
@@ -170,12 +171,15 @@ class Writes:
         if type(waiting) is not _Waiting:
             waiting()
             return
-        self._revision = waiting.version.at
-        if waiting.time < float("inf"):
-            self._history.now = max(self._history.now, waiting.time)
-        if self._outcomes:
-            self._infer_until(self._history.now)
-        self._add_version(waiting.version, waiting.request)
+        version, time = waiting.version, waiting.time
+        self._revision = version.at
+        if waiting.request is None:
+            outcomes = self._by_name.get((version.life.resource, version.life.name), ())
+            time = min([time, *[outcome.request.began for outcome in outcomes if outcome.ended >= self._history.now]])
+        if time < inf:
+            self._infer_until(time)
+            self._history.now = max(self._history.now, time)
+        self._add_version(version, waiting.request)
 
     def _infer_until(self, time: float) -> None:
         """Others may react to a write before its response is logged, so it counts from the start of its request."""
@@ -183,6 +187,7 @@ class Writes:
         for outcome in sorted(due, key=lambda outcome: outcome.request.began):
             is_watched = self._logs.coverage.covers(outcome.resource, outcome.name, self._revision - 1, self._revision + 1)
             if not is_watched:
+                self._history.now = max(self._history.now, outcome.request.began)
                 self._infer(outcome)
             elif outcome.ended > time - CLOCKS_DIFFER_S:
                 continue  # its version may still come

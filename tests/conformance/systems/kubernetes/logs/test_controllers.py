@@ -1,0 +1,172 @@
+"""The writes in logs reach the rules of rules/ in their order, and a rule holds only where the logs have all that it reads."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from kubeproof.conformance.run.format import Recording
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, labels, namespace, node_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec
+
+CONTROLLER, BINDER = "system:serviceaccount:kube-system:pod-maker", "system:kube-scheduler"
+AUDIT, WATCHES, ETCD = "audit.log", "watches.ndjson", "etcd.ndjson"
+SOURCES = [(AUDIT,), (AUDIT, WATCHES), (AUDIT, ETCD), (AUDIT, WATCHES, ETCD)]
+SPEC = pod_spec("1m", schedulerName="default-scheduler")
+
+
+@on("pods", by="pod-maker", when=CREATES)
+def two_pods(write, history):
+    """A namespace has at most two pods."""
+    count = sum(map(is_active, history.objects.all("pods", namespace(write.value))))
+    return expect(count <= 2, "at most 2 pods", count)
+
+
+@on("pods", by=SCHEDULER, when=BINDS, reads="nodes")
+def fast_disks(write, history):
+    """A pod is bound to a node with a fast disk."""
+    disks = [labels(state.get("nodes", node_of(write.value))).get("disk") for state in history.recent("nodes")]
+    return expect("ssd" in disks, "ssd", disks[0])
+
+
+def check(logs, files=(AUDIT,), **options):
+    texts = {name: "".join(json.dumps(line) + "\n" for line in lines) for name, lines in logs.files(*files).items()}
+    recordings = [Recording(name, iter([text.encode()])) for name, text in texts.items()]
+    return judge_recordings(recordings, Limits(), rules=[two_pods, fast_disks], **options)
+
+
+def verdict(logs, rule, files=(AUDIT,), **options):
+    return check(logs, files, **options).properties.get(rule.id, "not checked")
+
+
+def cluster(*pods):
+    logs = Logs()
+    logs.write("admin", "namespaces", "/team")
+    logs.write("admin", "nodes", "/a", metadata={"labels": {"disk": "ssd"}})
+    for name in pods:
+        logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
+    return logs
+
+
+def ended(logs):
+    logs.write("admin", "services", "team/last", spec={})
+    logs.bookmarks()
+    return logs
+
+
+@pytest.mark.parametrize("files", SOURCES)
+def test_a_violation_names_actor_object_values_and_line(files):
+    [violation] = check(ended(cluster("a", "b", "c")), files).violations
+    assert violation.reason.endswith("pod-maker creates Pod team/c: expected at most 2 pods, got 3")
+    assert violation.evidence[0][:2] == (AUDIT, 5)
+
+
+@pytest.mark.parametrize("files", SOURCES)
+@pytest.mark.parametrize("with_status", [False, True])
+def test_a_deletion_counts_with_or_without_a_version(files, with_status):
+    logs = cluster("a", "b")
+    logs.delete("admin", "pods", "team/a", with_status=with_status)
+    logs.write(CONTROLLER, "pods", "team/c", spec=SPEC)
+    assert verdict(ended(logs), two_pods, files) == "holds"
+
+
+@pytest.mark.parametrize("files", [*SOURCES, (WATCHES,)])
+@pytest.mark.parametrize(("disk", "expected"), [("ssd", "holds"), ("hdd", "violated")])
+def test_a_binding_is_checked_although_its_response_has_no_version(files, disk, expected):
+    logs = cluster("a")
+    logs.write("admin", "nodes", "/b", metadata={"labels": {"disk": disk}})
+    logs.bind(BINDER, "team/a", "b")
+    assert verdict(ended(logs), fast_disks, files) == expected
+
+
+def relabelled(seconds):
+    logs = cluster("a")
+    logs.write("admin", "nodes", "/a", metadata={"labels": {"disk": "hdd"}})
+    logs.now += seconds - STEP_S
+    return logs
+
+
+@pytest.mark.parametrize(
+    ("seconds", "lag_s", "expected"), [(4, None, "holds"), (6, None, "violated"), (6, 8, "holds"), (4, 2, "violated")]
+)
+def test_a_stale_cache_justifies_a_write_for_the_assumed_lag(seconds, lag_s, expected):
+    logs = relabelled(seconds)
+    logs.bind(BINDER, "team/a", "a")
+    assert verdict(ended(logs), fast_disks, cache_lag_s=lag_s) == expected
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(30, "holds"), (70, "violated")])
+def test_the_cache_of_a_leader_that_has_not_renewed_may_be_older(seconds, expected):
+    logs = cluster("a")
+    logs.lease(BINDER, LEASE, "one", 100)
+    logs.write("admin", "nodes", "/a", metadata={"labels": {"disk": "hdd"}})
+    logs.now += seconds - STEP_S
+    logs.bind(BINDER, "team/a", "a")
+    assert verdict(ended(logs), fast_disks) == expected
+
+
+def test_the_write_of_a_former_leader_is_a_hazard():
+    logs = cluster("a")
+    logs.write("admin", "nodes", "/b", metadata={"labels": {"disk": "hdd"}})
+    for address, holder in (("192.0.2.1", "one"), ("192.0.2.2", "two"), ("192.0.2.2", "two")):
+        logs.lease(BINDER, LEASE, holder, 5)
+        logs.audit[-1]["sourceIPs"] = [address]
+    logs.bind(BINDER, "team/a", "b")
+    logs.audit[-1]["sourceIPs"] = ["192.0.2.1"]
+    logs.lease(BINDER, LEASE, "two", 5)
+    logs.audit[-1]["sourceIPs"] = ["192.0.2.2"]
+    found = check(ended(logs))
+    assert [each.property for each in found.violations] == ["one_active_leader"]
+    [hazard] = found.details["former_leaders"]
+    assert hazard["property"] == "fast_disks"
+    assert "Kubernetes allows this" in hazard["message"]
+    assert "former leader" in found.not_judged["fast_disks"]
+
+
+def test_logs_that_begin_after_the_namespace_do_not_tell_its_pods():
+    logs = ended(cluster("a", "b"))
+    del logs.audit[0]
+    assert "2 writes could not be checked: the logs lack pods" in check(logs).not_judged["two_pods"]
+    assert verdict(logs, two_pods, (AUDIT, WATCHES)) == "holds"
+
+
+def test_a_missing_request_makes_a_violation_uncertain():
+    logs = cluster("a", "b")
+    logs.write("admin", "pods", "team/a", spec=SPEC, status={"phase": "Failed"})
+    del logs.audit[-1]
+    logs.write(CONTROLLER, "pods", "team/c", spec=SPEC)
+    logs.write("admin", "pods", "team/a", spec=SPEC, status={"phase": "Failed", "reason": "Evicted"})
+    assert check(ended(logs)).not_judged["two_pods"].startswith("the logs lack writes of pods to tell whether pod-maker creates")
+
+
+def test_writes_without_bodies_get_an_audit_rule():
+    logs = ended(cluster("a", "b", "c"))
+    for line in logs.audit:
+        if line["objectRef"]["resource"] == "pods":
+            del line["requestObject"], line["responseObject"]
+    found = check(logs)
+    assert found.not_judged["two_pods"].startswith("3 writes could not be checked")
+    assert any("two_pods" in ids and "pods, pods/*" in rule for rule, ids in found.details["audit_rules"].items())
+
+
+@pytest.mark.parametrize(("pods", "expected"), [("ab", "holds"), ("abc", "not checked")])
+def test_a_watch_alone_blames_no_controller(pods, expected):
+    assert verdict(ended(cluster(*pods)), two_pods, (WATCHES,)) == expected
+
+
+def test_a_user_is_not_held_to_the_rule_of_a_controller():
+    logs = cluster("a", "b")
+    logs.write("admin", "pods", "team/c", spec=SPEC)
+    assert verdict(ended(logs), two_pods) == "holds"
+
+
+def test_an_object_that_a_rule_cannot_read_is_no_pass():
+    logs = cluster("a")
+    logs.write("admin", "nodes", "/a", metadata={"labels": ["ssd"]})
+    logs.bind(BINDER, "team/a", "a")
+    assert "invalid" in check(ended(logs)).not_judged["fast_disks"]
