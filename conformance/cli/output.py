@@ -15,6 +15,7 @@ from kubeproof.conformance.report.results import Lines, lines_for_people, printa
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.executor import Executor
@@ -178,12 +179,14 @@ class Report:
         if counted_as(result) is not Verdict.HOLDS:
             return result
         own = names_of(result)
-        return requiring(substantiated(result), [name for name in self.required if self.is_single or name in own])
+        required = [translate_id(name, own) for name in self.required]
+        return requiring(substantiated(result), [name for name in required if self.is_single or name in own])
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""
         if not self.is_single:
-            results = [*results, *map(self.print, unmatched(self.required, results))]
+            own = {name for result in results for name in names_of(result)}
+            results = [*results, *map(self.print, unmatched([translate_id(name, own) for name in self.required], results))]
         for write, file in self.files:
             write(file, results)
         has_failed = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(_OUR_BUG) for each in results)

@@ -67,6 +67,7 @@ def prove(
     from kubeproof.conformance.proofs.prove import prove as prove_specs
     from kubeproof.conformance.proofs.second_opinion import satisfiable, solver_name
     from kubeproof.conformance.proofs.work import How, no_progress
+    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
     from kubeproof.conformance.workers.processes import processes
     from kubeproof.models import catalogue
 
@@ -86,7 +87,8 @@ def prove(
         executor = cluster or processes(jobs or available_processors())
         how = How(executor, hints, update_hints, opinion, shown, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
-        judged = judge_mutants(names, how, limits) if mutants else prove_specs(names, property_, how, limits)
+        aliases = find_ids(property_ or "")
+        judged = judge_mutants(names, how, limits) if mutants else prove_specs(names, property_, how, limits, aliases)
         results = [report.print(result, lambda each: lines(each, explain)) for result in judged]
     return report.end(results)
 

@@ -146,12 +146,14 @@ def prove(
     from kubeproof.conformance.proofs.prove import load_hints
     from kubeproof.conformance.proofs.prove import prove as prove_specs
     from kubeproof.conformance.proofs.work import How
+    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
     from kubeproof.conformance.workers.processes import processes
     from kubeproof.models.catalogue import NAMES
 
     names = specs or tuple(NAMES)
     how = How(processes(available_processors()), load_hints(set(names) & set(NAMES)))
-    return [outcome(Proved, each) for each in prove_specs(names, only, how, Limits(time_limit_s, memory_limit_mb))]
+    results = prove_specs(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
+    return [outcome(Proved, each) for each in results]
 
 
 def simulate(

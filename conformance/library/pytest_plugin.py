@@ -76,12 +76,13 @@ def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None)
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.run.verdict import InvalidInput
     from kubeproof.conformance.scenarios.project import read_project
+    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 
     try:
         project = read_project(test.config.rootpath)
         required = project.require if project else []
         outcome = check(*paths, format_=format_)
-        own = {*outcome.properties, *outcome.not_judged}
+        own = {id_ for name in (*outcome.properties, *outcome.not_judged) for id_ in find_ids(name)}
         outcome.require(*(name for name in required if name in own))
     except (AssertionError, InvalidInput) as error:
         raise pytest.fail.Exception(str(error), pytrace=False) from None

@@ -18,14 +18,19 @@ from kubeproof.models.logic.unbounded import Status
 _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
 
 
-def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits) -> Iterator[Result]:
-    """Yield a result for each published property and each control of the specifications, or only for the property `wanted`."""
+def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, aliases: Sequence[str] = ()) -> Iterator[Result]:
+    """Yield a result for each published property and each control of the specifications, or only for the property `wanted`.
+
+    That may also be known by one of its `aliases`.
+    """
     specs: dict[str, Specification] = {}
     for name in names:
         try:
             specs[name] = specification(name)
         except InvalidInput as error:
             yield Result(name, "proof", Verdict.INVALID, message=str(error), details=_figures(name, 0, 0))
+    known = {name for spec in specs.values() for name in spec.properties}
+    wanted = next((name for name in (wanted, *aliases) if name in known), wanted)
     targets = {name: promised(spec, wanted) for name, spec in specs.items()}
     if wanted is not None and specs and not any(targets.values()):
         yield Result(

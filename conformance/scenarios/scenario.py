@@ -16,6 +16,7 @@ from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, similar, unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import convert, located, parse
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 FOLDER = Path(__file__).parent
 QUICK, FULL, BUGS = GROUPS = ("quick", "full", "bugs")
@@ -85,7 +86,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     def expects(self, verdict: Verdict, broken: str | None) -> bool:
         """Whether this is the expected outcome. Without a `property`, a violation of any property is expected."""
-        return verdict is self.expected and (verdict is not Verdict.VIOLATED or self.property in (None, broken))
+        is_meant = self.property is None or broken in find_ids(self.property)
+        return verdict is self.expected and (verdict is not Verdict.VIOLATED or is_meant)
 
     def maker(self) -> Callable[..., Model]:
         """Return the function that builds the model. Its arguments are the sizes and options."""
@@ -140,6 +142,7 @@ def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | in
 def _forbidding(model: Model, hazards: Sequence[str]) -> Model:
     """Return the model in which these observable situations are violations."""
     known = [each.id for each in model.observable]
+    hazards = [translate_id(name, known) for name in hazards]
     for name in hazards:
         if name not in known:
             problem = unknown_value(name, known) if known else f"expected none, as this system has no hazards, got {name}"

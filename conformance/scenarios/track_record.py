@@ -104,7 +104,7 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
             return Verdict.UNKNOWN, f"{which}: {result.message}"
     if off.verdict is not Verdict.HOLDS:
         return Verdict.VIOLATED, f"off: expected holds, got {off.property}: {off.message}"
-    if (on.verdict, on.property) != (Verdict.VIOLATED, scenario.property):
+    if not scenario.expects(on.verdict, on.property):
         return (
             Verdict.VIOLATED,
             f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}",

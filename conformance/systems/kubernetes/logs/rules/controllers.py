@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, DOCS, FORBIDDEN, RESPONSE, Rule
 
 LAG_S, LONGEST_LAG_S = 5.0, 60.0
@@ -31,16 +32,15 @@ RENEWAL_S = 4.0
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
-CHECKED_WITH_GAPS = frozenset({"bound_once", "capacity_is_kept", "quotas_are_kept", "addresses_are_unique"})
-"""The other files of this folder check the same guarantees, also where logs have gaps."""
 UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
 """What a rule raises for an object that no API server has validated."""
 
 
 def rules_for_logs() -> list[Rule]:
-    """Return the rules that need nothing but writes."""
+    """Return the rules that need nothing but writes, except for guarantees that this folder checks even in logs with gaps."""
+    own = {id_ for each in PROPERTIES for id_ in find_ids(each.id)}
     on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
-    return [rule for rule in on_writes if rule.id not in CHECKED_WITH_GAPS and rule.source != DOCS]
+    return [rule for rule in on_writes if rule.id not in own and rule.source != DOCS]
 
 
 class _Suspect(NamedTuple):

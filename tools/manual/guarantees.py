@@ -1,0 +1,68 @@
+"""Lists the guarantees of Kubernetes that any command checks, each once."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.catalogue import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
+from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
+from kubeproof.models import catalogue
+from tools.manual.markdown import code, table
+from tools.manual.scenarios import CHECKED, all_scenarios
+
+EXPLORED = {"scripted": "explore scripted-...", "control-plane": "explore cluster-...", "failover": "explore failover"}
+
+
+class Check(NamedTuple):
+    """What one command says about a guarantee, under the name that it prints."""
+
+    name: str
+    command: str
+    sentence: str = ""
+    source: str = ""
+    advice: str = ""
+
+
+def find_checks() -> Iterator[Check]:
+    """Yield the checks of all commands. Those with the most general sentence come first."""
+    on_logs = {rule.id for rule in rules_for_logs()}
+    for rule in all_rules().values():
+        yield Check(rule.id, "check" if rule.id in on_logs else "", rule.sentence, f"[source]({rule.source})", rule.reason)
+    for each in PROPERTIES:
+        source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
+        yield Check(each.id, "check", each.sentence, source, advice_on(each.id))
+    for name in sorted({name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}):
+        for proven in catalogue.load(name).properties.values():
+            if proven.source:
+                yield Check(proven.name, "prove", proven.sentence, proven.source)
+    for _, scenario in all_scenarios():
+        if scenario.system in EXPLORED:
+            model = scenario.model()
+            for explored in (each for kind in CHECKED for each in getattr(model, kind)):
+                yield Check(explored.id, EXPLORED[scenario.system], explored.sentence)
+    for name, hazard in HAZARDS.items():
+        yield Check(name, EXPLORED["failover"], f"A hazard: {hazard.sentence}", advice=f"Prevention: {hazard.prevention}.")
+
+
+def guarantees() -> str:
+    """Return a table with a row for each guarantee."""
+    checks = defaultdict(list)
+    for check in find_checks():
+        checks[find_ids(check.name)].append(check)
+    heads = "guarantee", "aliases", "what it says", "reason or advice", "source", "checked by"
+    return table(heads, [_make_row(ids, checks[ids]) for ids in sorted(checks)])
+
+
+def _make_row(ids: tuple[str, ...], checks: list[Check]) -> tuple[str, ...]:
+    sentence = next(check.sentence for check in checks if check.sentence)
+    advice = " ".join(dict.fromkeys(check.advice for check in checks if check.advice))
+    source = next((check.source for check in checks if check.source), "")
+    commands = dict.fromkeys(check.command for check in checks if check.command)
+    return code(ids[0]), code(*ids[1:]), sentence, advice, source, code(*commands)
