@@ -9,6 +9,8 @@ from typing import NamedTuple
 import msgspec
 from msgspec import Raw, Struct
 
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, total_of
+
 EVENTS = "events"
 """Events are often kept in another etcd, so their versions are not compared with those of other resources."""
 NODE_LEASES = "kube-node-lease"
@@ -129,7 +131,7 @@ Quantities = dict[str, str | int | float]
 
 
 class Container(Fields, frozen=True):
-    resources: Raw = Raw(b"")
+    resources: Raw = Raw(b"null")
     restart_policy: str | None = None
 
 
@@ -140,7 +142,16 @@ class PodSpec(Fields, frozen=True):
     node_name: str = ""
     priority_class_name: str = ""
     overhead: Quantities | None = None
-    resources: Raw = Raw(b"")
+    resources: Raw = Raw(b"null")
+
+    def total(self, kind: str) -> Amounts:
+        """Return the `requests` or `limits` of the pod. The result is shared by all pods of a template."""
+        return _total_in(msgspec.json.encode(msgspec.structs.replace(self, node_name="")), kind)
+
+
+@lru_cache(maxsize=4096)
+def _total_in(spec: bytes, kind: str) -> Amounts:
+    return total_of(msgspec.json.decode(spec), kind)
 
 
 class PodStatus(Fields, frozen=True):
@@ -163,7 +174,7 @@ class Service(Object, frozen=True):
 
 
 class ClaimSpec(Fields, frozen=True):
-    resources: Raw = Raw(b"")
+    resources: Raw = Raw(b"null")
     storage_class_name: str | None = None
 
 

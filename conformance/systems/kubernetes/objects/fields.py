@@ -10,8 +10,11 @@ from functools import lru_cache
 from math import ceil, floor
 from typing import Any
 
+from msgspec import ValidationError
+
 Object = dict[str, Any]
 ZONE = "topology.kubernetes.io/zone"
+HOSTNAME = "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 _QUANTITY = re.compile(r"([+-]?(?:\d{1,30}\.?\d{0,30}|\.\d{1,30}))(?:[eE]([+-]?\d{1,2})|([KMGTPE]i|[numkMGTPE])?)")
@@ -126,6 +129,11 @@ def image(pod: Object) -> str:
     return str(pod["spec"]["containers"][0]["image"])
 
 
+def is_sidecar(container: Object) -> bool:
+    """Whether an init container runs beside the others."""
+    return container.get("restartPolicy") == "Always"
+
+
 def claims(pod: Object) -> list[str]:
     """Return the names of the claims that a pod uses."""
     volumes = items(pod, "spec", "volumes")
@@ -135,10 +143,10 @@ def claims(pod: Object) -> list[str]:
 
 @lru_cache(maxsize=4096)
 def amount(quantity: str | float | None) -> Fraction:
-    """Return the value of a quantity such as 500m, 1.5Gi or 1e3. An absent one is 0. Raises ValueError."""
+    """Return the value of a quantity such as 500m, 1.5Gi or 1e3. An absent one is 0. Raises ValidationError."""
     found = _QUANTITY.fullmatch(str(quantity or 0))
     if found is None:
-        raise ValueError(f"expected a quantity such as 500m or 2Gi, got {quantity!r}")
+        raise ValidationError(f"expected a quantity such as 500m or 2Gi, got {quantity!r}")
     return Fraction(found[1]) * Fraction(10) ** int(found[2] or 0) * _FACTORS[found[3]]
 
 
@@ -166,7 +174,8 @@ def selects(selector: Object | None, given: Mapping[str, str]) -> bool:
 
 def meets(requirement: Object, given: Mapping[str, str]) -> bool:
     """Whether labels or fields meet one requirement of a selector."""
-    operator, value = requirement["operator"], given.get(requirement["key"])
+    operator: str = requirement["operator"]
+    value = given.get(requirement["key"])
     if operator in ("Exists", "DoesNotExist"):
         return (value is not None) == (operator == "Exists")
     values = items(requirement, "values")

@@ -6,7 +6,18 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, name, namespace, node_of, owners, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    HOSTNAME,
+    REQUIRED,
+    Object,
+    controller,
+    items,
+    name,
+    namespace,
+    node_of,
+    owners,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
 DEFAULT = "default"
@@ -14,6 +25,8 @@ Key = tuple[str, str]
 """The namespace and the name of an object."""
 IN, OF, ON = "in", "of", "on"
 """The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
+REPELS = "repels"
+"""The index of bound pods with a required anti-affinity for a larger domain than their node. It has one value."""
 
 
 class Unrecorded(Exception):
@@ -92,6 +105,9 @@ def _entries(kind: str, value: Object) -> set[Hashable]:
     entries.add((kind, IN, namespace(value)))
     if node := node_of(value):
         entries.add((kind, ON, node))
+        terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
+        if any(term["topologyKey"] != HOSTNAME for term in terms):
+            entries.add((kind, REPELS, ""))
     return entries
 
 
@@ -152,6 +168,10 @@ class Objects:
     def on_node(self, kind: str, node: str) -> list[Object]:
         """Return the objects of a kind whose `spec.nodeName` is a node."""
         return [value for value in self._select(kind, ON, node) if node_of(value) == node]
+
+    def repelling_pods(self) -> list[Object]:
+        """Return the pods whose required anti-affinity reaches beyond their node, and perhaps others."""
+        return self._select("pods", REPELS, "")
 
     def within(self, its_namespace: str) -> list[Object]:
         """Return the objects of all kinds in a namespace."""

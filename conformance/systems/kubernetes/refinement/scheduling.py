@@ -229,7 +229,7 @@ def _of_scheduler(
 def _repel(one: Object, two: Object) -> bool:
     """Whether two pods must not be on the same node, by a host port or by anti-affinity."""
     keys = placement.repelling_keys(one, two, Objects()) | placement.repelling_keys(two, one, Objects())
-    return HOSTNAME in keys or placement.share_a_port(one, two)
+    return HOSTNAME in keys or bool(placement.shared_ports(one, two))
 
 
 def _at_rest(state: Any) -> Any:

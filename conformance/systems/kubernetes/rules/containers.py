@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has_ended,
     is_active,
     is_deleted,
+    is_sidecar,
     items,
     name,
     node_of,
@@ -47,11 +48,6 @@ def _exit_code(status: Object, state: str = "state") -> int | None:
     return code
 
 
-def is_sidecar(container: Object) -> bool:
-    """Whether an init container runs beside the others."""
-    return container.get("restartPolicy") == "Always"
-
-
 @on("pods")
 def containers_end_first(write: Write, history: History) -> Finding:
     """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod."""
@@ -69,7 +65,7 @@ def machines_have_capacity(write: Write, history: History) -> Finding:
     running = Objects({"nodes": {("", name(node)): node}, "pods": {(uid(pod), name(pod)): pod for pod in pods}})
     filters = placement.capacity_is_kept, placement.ports_are_exclusive, placement.nodes_are_selected
     are_tolerated = all(tolerations(pod, taint) for pod in pods for taint in taints(node, "NoExecute"))
-    return are_tolerated and all(allows(pod, node, running) for pod in pods for allows in filters)
+    return are_tolerated and all(placement.find_violation(pod, node, running, filters) is None for pod in pods)
 
 
 @on("pods")

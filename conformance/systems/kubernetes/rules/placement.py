@@ -1,122 +1,245 @@
-"""Rules about the scheduler: what the filters promise, stated anew from the documentation of Kubernetes, and preemption."""
+"""Rules about the scheduler: what the filters guarantee, stated anew from the documentation of Kubernetes, and preemption."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
-from dataclasses import replace
-from fractions import Fraction
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial, reduce, wraps
+from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, plus, total_of, written
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    HOSTNAME,
+    REQUIRED,
+    ZONE,
     Object,
-    amount,
     at,
     claims,
+    condition,
     controller,
     has_ended,
     is_active,
+    is_among,
     is_deleted,
+    is_sidecar,
     items,
     labels,
     name,
     namespace,
     node_of,
     selects,
+    selects_node,
     taints,
     tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Rule, converged, on
-from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, bound_volume
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Rule, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, bound_volume
 
-SCHEDULER = "kube-scheduler"
-REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
-
-Filter = Callable[[Object, Object, Objects], bool]
-"""Whether a pod may be placed on a node, beside the other pods of a state."""
-
-
-def is_binding(write: Write) -> bool:
-    """Whether a write gives a pod its node."""
-    return write.old is not None and not node_of(write.old) and bool(node_of(write.new))
+SCHEDULING = "concepts/scheduling-eviction/"
+ASSIGNMENT, PRIORITY = f"{SCHEDULING}assign-pod-node/", f"{SCHEDULING}pod-priority-preemption/"
+EVERY_ADDRESS = "0.0.0.0"
+on_binding = partial(on, "pods", by=SCHEDULER, when=BINDS)
+on_preemption = partial(on, "pods", by=SCHEDULER, when=DELETES, source=f"{PRIORITY}#preemption")
 
 
-def placed(objects: Objects, besides: Object) -> list[Object]:
-    """Return the other pods that occupy a node which exists."""
-    others = [pod for pod in objects.all("pods") if not has_ended(pod) and uid(pod) != uid(besides)]
-    return [pod for pod in others if objects.get("nodes", node_of(pod))]
+class Cache(NamedTuple):
+    """What the scheduler knew when it chose a node: some `pods` for certain, and the `objects` of other kinds.
+
+    It may also have counted the `possible` versions of bound pods, and have assumed the `pending` ones on any node.
+    """
+
+    objects: Objects
+    pods: Objects
+    possible: Sequence[Object] = ()
+    pending: Sequence[Object] = ()
+
+    def find_node(self, pod: Object) -> Object | None:
+        """Return the node of a pod."""
+        return self.objects.get("nodes", node_of(pod), "")
+
+    def find_neighbours(self, pod: Object, node: Object) -> list[Object]:
+        """Return the other pods that occupy a node."""
+        return _placed(self.pods.on_node("pods", name(node)), pod)
+
+    def find_peers(self, pod: Object, term: Object) -> list[Object]:
+        """Return the other pods that occupy any node, and that a term of a pod's affinity is about."""
+        within = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
+        others = _placed([other for its_name in within for other in self.pods.all("pods", its_name)], pod)
+        return [other for other in others if _matches(term, pod, other, self.objects)]
 
 
-def _neighbours(pod: Object, node: Object, objects: Objects) -> list[Object]:
-    return [other for other in placed(objects, pod) if node_of(other) == name(node)]
+def _placed(pods: Iterable[Object], besides: Object) -> list[Object]:
+    return [pod for pod in pods if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
 
 
-def request(pod: Object, resource: str) -> Fraction:
-    """Return the peak of a pod's requests. An init container runs beside the sidecars before it."""
-    sidecars = peak = Fraction(0)
-    for container in items(pod, "spec", "initContainers"):
-        own = amount(at(container, "resources", "requests", resource))
-        peak = max(peak, sidecars + own)
-        sidecars += own if container.get("restartPolicy") == "Always" else 0
-    running = sidecars + sum(amount(at(container, "resources", "requests", resource)) for container in pod["spec"]["containers"])
-    return Fraction(1) if resource == "pods" else max(peak, running)
+def _is_ours(pod: Object) -> bool:
+    return pod["spec"].get("schedulerName", "default-scheduler") == "default-scheduler" and not pod["spec"].get("schedulingGates")
 
 
-def capacity_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
-    """The requests of a node's pods do not exceed what it has of any resource."""
-    pods, allocatable = [pod, *_neighbours(pod, node, objects)], node["status"]["allocatable"]
-    resources = [resource for resource in ("pods", "cpu", "memory", "example.com/gpu") if request(pod, resource)]
-    return all(sum(request(other, resource) for other in pods) <= amount(allocatable.get(resource)) for resource in resources)
+Filter = Callable[[Object, Object, Cache], Finding]
+"""Checks that a pod may be placed on a node."""
+FILTERS: dict[Rule, Filter] = {}
 
 
-def _is_among(node: Object, selector: Object | None) -> bool:
-    return selector is None or any(selects(term, labels(node)) for term in selector["nodeSelectorTerms"])
+def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filter], Rule]:
+    """Declare that each binding passes a filter. If it `is_mutual`, it does not matter which of two pods was placed first."""
+
+    def declare(check: Filter) -> Rule:
+        @wraps(check, assigned=("__name__", "__doc__"))
+        def holds(write: Write, history: History) -> Finding:
+            pod, present = write.value, Cache(history.objects, history.objects)
+            if not _is_ours(pod):
+                return None
+            if node := present.find_node(pod):
+                finding = check(pod, node, present)
+            else:
+                finding = Violation("a node that exists", node_of(pod)) if rule is nodes_are_selected else None
+            if not isinstance(finding, Violation):
+                return finding
+            if CLAIMS not in reads and _has_waited(pod, history):
+                return None
+            cache = _bound_cache(pod, history, is_mutual=is_mutual)
+            for state in history.recent("nodes", "namespaces", *reads):
+                node = state.get("nodes", node_of(pod), "")
+                for version in filter(_is_ours, history.versions("pods", uid(pod))):
+                    if node and not isinstance(check(version, node, cache._replace(objects=state)), Violation):
+                        return True
+            return finding
+
+        rule = on_binding(reads=("nodes", *reads), source=source)(holds)
+        FILTERS[rule] = check
+        return rule
+
+    return declare
 
 
-def nodes_are_selected(pod: Object, node: Object, _objects: Objects) -> bool:
-    """A pod is bound to a node that its node selector and its required node affinity match."""
-    has_labels = selects({"matchLabels": at(pod, "spec", "nodeSelector")}, labels(node))
-    return has_labels and _is_among(node, at(pod, "spec", "affinity", "nodeAffinity", REQUIRED))
+def _has_waited(pod: Object, history: History) -> bool:
+    """Whether the node may have been chosen before all recent states, since the binding waited for a volume or a device."""
+    if not history.skew_s or not history.oldest.with_uid("pods", uid(pod)):
+        return False
+    were_bound = all(bound_volume(history.oldest.get(CLAIMS, claim, namespace(pod))) for claim in claims(pod))
+    return not were_bound or bool(pod["spec"].get("resourceClaims"))
+
+
+def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
+    """Return the bounds of the scheduler's cache. It has its own bindings, even those that commit after that of this pod."""
+    unknown, versions = [], []
+    for write in history.recent_writes("pods"):
+        old, new = write.old, write.value
+        versions += [old or new, new]
+        if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_ours(new):
+            # A later decision may commit first. If its pod has the same constraints, it has kept them for both.
+            differs = any(new["spec"].get(key) != pod["spec"].get(key) for key in ("affinity", "topologySpreadConstraints"))
+            is_unknown = differs and history.skew_s > 0 and not is_mutual
+        else:
+            is_unknown = (labels(old), old["spec"]) != (labels(new), new["spec"]) if old else bool(node_of(new))
+        if is_unknown:
+            unknown.append(new)
+    bound = {uid(version) for version in versions if node_of(version)}
+    candidates = [*history.objects.all("pods"), *versions] if history.skew_s and not is_mutual else []
+    pending = [other for other in candidates if not node_of(other) and uid(other) not in bound and _is_ours(other)]
+    return Cache(history.objects, history.objects.without("pods", unknown), _placed(versions, pod), pending)
+
+
+# ---- the node alone
+
+
+@_filter(f"{ASSIGNMENT}#node-affinity")
+def nodes_are_selected(pod: Object, node: Object, _cache: Cache) -> Finding:
+    """A pod is bound to a node that its node selector and its required node affinity match.
+    Otherwise it runs without the hardware or outside the zone that it needs."""
+    if selects_node(pod, node):
+        return True
+    wanted = filter(None, (pod["spec"].get("nodeSelector"), at(pod, "spec", "affinity", "nodeAffinity", REQUIRED)))
+    return Violation(f"a node that matches {' and '.join(map(str, wanted))}", f"{name(node)} with the labels {labels(node)}")
 
 
 def strict_taints(node: Object) -> list[Object]:
     """Return the taints that keep new pods away. A cordon counts as one."""
-    cordon = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}] if node["spec"].get("unschedulable") else []
+    cordon = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}] if at(node, "spec", "unschedulable") else []
     return taints(node, "NoSchedule", "NoExecute") + cordon
 
 
-def taints_are_tolerated(pod: Object, node: Object, _objects: Objects) -> bool:
-    """A pod is bound to a node whose taints and cordon it tolerates."""
-    return all(tolerations(pod, taint) for taint in strict_taints(node))
+@_filter(f"{SCHEDULING}taint-and-toleration/")
+def taints_are_tolerated(pod: Object, node: Object, _cache: Cache) -> Finding:
+    """A pod is bound to a node whose taints and cordon it tolerates. Otherwise no node can be reserved or drained."""
+    for taint in strict_taints(node):
+        if not tolerations(pod, taint):
+            return Violation("a node whose taints it tolerates", f"{name(node)} with {taint['key']}:{taint['effect']}")
+    return True
 
 
-def share_a_port(pod: Object, other: Object) -> bool:
-    """Whether two pods want the same port and protocol on an address of their node."""
-    ours, theirs = (
-        [port for each in one["spec"]["containers"] for port in items(each, "ports") if "hostPort" in port]
-        for one in (pod, other)
-    )
-    return any(
-        (one["hostPort"], one["protocol"]) == (two["hostPort"], two["protocol"])
-        and (one.get("hostIP") == two.get("hostIP") or "hostIP" not in one or "hostIP" not in two)
-        for one in ours
-        for two in theirs
-    )
+# ---- the other pods of the node
 
 
-def ports_are_exclusive(pod: Object, node: Object, objects: Objects) -> bool:
-    """No two pods of a node have the same host port."""
-    return not any(share_a_port(pod, other) for other in _neighbours(pod, node, objects))
+def requests(pod: Object) -> Amounts:
+    """Return what a pod takes of its node at least. A resize that is infeasible takes nothing."""
+    is_infeasible = "Infeasible" in (at(pod, "status", "resize"), condition(pod, "PodResizePending").get("reason"))
+    return ({} if is_infeasible else total_of(pod["spec"], "requests")) | {"pods": ONE}
+
+
+@_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
+def capacity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+    """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
+    own, allocatable = requests(pod), amounts(at(node, "status", "allocatable"))
+    total = reduce(plus, map(requests, cache.find_neighbours(pod, node)), own)
+    devices = [mapping["resourceName"] for mapping in items(pod, "status", "extendedResourceClaimStatus", "requestMappings")]
+    for resource, requested in own.items():
+        limit = allocatable.get(resource, 0)
+        if requested and total[resource] > limit and resource not in devices:
+            return Violation(f"requests of at most {written(limit)} {resource}", written(total[resource]), node)
+    return True
+
+
+def _host_ports(pod: Object) -> list[tuple[str, str]]:
+    containers = [*items(pod, "spec", "containers"), *filter(is_sidecar, items(pod, "spec", "initContainers"))]
+    ports = [port for container in containers for port in items(container, "ports") if port.get("hostPort")]
+    return [(f"{port['hostPort']}/{port.get('protocol', 'TCP')}", port.get("hostIP") or EVERY_ADDRESS) for port in ports]
+
+
+def shared_ports(pod: Object, other: Object) -> list[str]:
+    """Return the ports, with their protocols, that two pods want on the same address of their node."""
+    pairs = [(port, {ours, theirs}) for port, ours in _host_ports(pod) for same, theirs in _host_ports(other) if port == same]
+    return [port for port, addresses in pairs if len(addresses) == 1 or EVERY_ADDRESS in addresses]
+
+
+@_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True)
+def ports_are_exclusive(pod: Object, node: Object, cache: Cache) -> Finding:
+    """No two pods of a node have the same host port. Otherwise one of them cannot start."""
+    if not _host_ports(pod):
+        return None
+    for other in cache.find_neighbours(pod, node):
+        if ports := shared_ports(pod, other):
+            return Violation(f"a node with the host port {ports[0]} free", f"{name(node)}, where {name(other)} has it")
+    return True
+
+
+# ---- the pods of topology domains
+
+
+def _selects_peer(term: Object, pod: Object, other: Object) -> bool:
+    """Whether a term or a constraint of a pod selects the labels of another."""
+    selector, ours, theirs = term.get("labelSelector"), labels(pod), labels(other)
+    if not selects(selector, theirs):
+        return False
+    # The API server may have merged these keys into the selector, with the values that the pod had at its creation.
+    keys = ours.keys() - {requirement["key"] for requirement in items(selector, "matchExpressions")}
+    are_same = all(ours[key] == theirs.get(key) for key in keys.intersection(items(term, "matchLabelKeys")))
+    return are_same and all(ours[key] != theirs.get(key) for key in keys.intersection(items(term, "mismatchLabelKeys")))
 
 
 def _matches(term: Object, pod: Object, other: Object, objects: Objects) -> bool:
     """Whether a term of a pod's affinity is about another pod."""
-    listed = items(term, "namespaces") or ([] if "namespaceSelector" in term else [namespace(pod)])
-    is_selected = selects(term.get("namespaceSelector"), labels(objects.get("namespaces", namespace(other))))
-    return (namespace(other) in listed or is_selected) and selects(term["labelSelector"], labels(other))
+    if not _selects_peer(term, pod, other):
+        return False
+    selector, within = term.get("namespaceSelector"), namespace(other)
+    if selector is None:
+        return within in (term.get("namespaces") or [namespace(pod)])
+    return not selector or within in items(term, "namespaces") or selects(selector, labels(objects.get("namespaces", within, "")))
 
 
 def repelling_keys(pod: Object, other: Object, objects: Objects) -> set[str]:
@@ -130,154 +253,239 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
     return key in labels(node) and labels(node)[key] == labels(other).get(key)
 
 
-def anti_affinity_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
-    """No two pods are in the same topology domain if the required anti-affinity of either forbids it."""
-    return not any(
-        share_a_domain(key, node, objects.get("nodes", node_of(other)))
-        for other in placed(objects, pod)
-        for key in repelling_keys(pod, other, objects) | repelling_keys(other, pod, objects)
-    )
+def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
+    """Yield the pods that a pod may repel, or that may repel it. The domain of a host name is taken to be one node."""
+    yield from cache.find_neighbours(pod, node)
+    for term in items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED):
+        if term["topologyKey"] != HOSTNAME:
+            yield from cache.find_peers(pod, term)
+    yield from _placed(cache.pods.repelling_pods(), pod)
 
 
-def affinity_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
-    """A pod is bound to the domain of a pod that its required affinity names, unless it is the first of its own kind."""
-    terms = items(pod, "spec", "affinity", "podAffinity", REQUIRED)
-    matching = [other for other in placed(objects, pod) if all(_matches(term, pod, other, objects) for term in terms)]
-    if not matching and all(_matches(term, pod, pod, objects) for term in terms):
-        return all(term["topologyKey"] in labels(node) for term in terms)
-    nodes = [objects.get("nodes", node_of(other)) for other in matching]
-    return all(any(share_a_domain(term["topologyKey"], node, its) for its in nodes) for term in terms)
+@_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True)
+def anti_affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+    """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
+    Otherwise the failure of one domain takes both."""
+    applies = has_terms = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
+    for other in _rivals(pod, node, cache):
+        if has_terms or "affinity" in other["spec"]:
+            for key in sorted(repelling_keys(pod, other, cache.objects) | repelling_keys(other, pod, cache.objects)):
+                if share_a_domain(key, node, cache.find_node(other)):
+                    return Violation(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
+                applies = True
+    return applies or None
 
 
-def _counts(constraint: Object, pod: Object, node: Object, objects: Objects) -> bool:
-    """Whether the policies of a spread constraint let a node count."""
-    is_selected = constraint.get("nodeAffinityPolicy") == "Ignore" or nodes_are_selected(pod, node, objects)
-    are_tolerated = all(tolerations(pod, taint) for taint in taints(node, "NoSchedule", "NoExecute"))
-    return is_selected and (are_tolerated or constraint.get("nodeTaintsPolicy") != "Honor")
+@_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity")
+def affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+    """A pod is bound to the domain of a pod that its required affinity names, unless it is the first of its own kind.
+    Otherwise it runs far from what it depends on."""
+    if not (terms := items(pod, "spec", "affinity", "podAffinity", REQUIRED)):
+        return None
 
+    def keep_matching(pods: Iterable[Object]) -> list[Object]:
+        return [other for other in pods if all(_matches(term, pod, other, cache.objects) for term in terms)]
 
-def skew_is_kept(pod: Object, node: Object, objects: Objects) -> bool:
-    """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one."""
-    for constraint in items(pod, "spec", "topologySpreadConstraints"):
-        key, selector = constraint["topologyKey"], constraint["labelSelector"]
-        if constraint["whenUnsatisfiable"] != "DoNotSchedule":
-            continue
-        eligible = [other for other in objects.all("nodes") if key in labels(other) and _counts(constraint, pod, other, objects)]
-        counts = Counter(dict.fromkeys([labels(other)[key] for other in eligible], 0))
-        for other in eligible:
-            peers = [peer for peer in _neighbours(pod, other, objects) if namespace(peer) == namespace(pod)]
-            counts[labels(other)[key]] += sum(selects(selector, labels(peer)) and not is_deleted(peer) for peer in peers)
-        least = min(counts.values()) if len(counts) >= constraint.get("minDomains", 1) else 0
-        if key not in labels(node) or counts[labels(node)[key]] + selects(selector, labels(pod)) - least > constraint["maxSkew"]:
-            return False
+    keys = dict.fromkeys(term["topologyKey"] for term in terms)
+    certain = [cache.find_node(other) for other in keep_matching(cache.find_peers(pod, terms[0]))]
+    possible = certain + [cache.find_node(other) for other in keep_matching(cache.possible)]
+    is_first = keep_matching([pod]) and not any(key in labels(other) for other in certain for key in keys)
+    is_free = is_first or keep_matching(cache.pending)
+    for key in keys:
+        if key not in labels(node) or not (is_free or any(share_a_domain(key, node, other) for other in possible)):
+            return Violation(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
     return True
 
 
-def volumes_are_usable(pod: Object, node: Object, objects: Objects) -> bool:
-    """A pod's claims are bound to volumes that its node reaches and can attach, and no other pod has one that is for one pod."""
-    zone = "topology.kubernetes.io/zone"
-    for claim in (objects.get(CLAIMS, its_name) for its_name in claims(pod)):
-        volume = objects.get(VOLUMES, bound_volume(claim))
-        if claim is None or volume is None or is_deleted(claim):
-            return False
-        if name(claim).startswith(f"{name(pod)}-") and controller(claim) != uid(pod):  # an ephemeral volume of another pod
-            return False
-        is_in_zone = labels(volume).get(zone) in (None, labels(node).get(zone))
-        is_shared = any(name(claim) in claims(other) for other in placed(objects, pod))
-        if not is_in_zone or not _is_among(node, at(volume, "spec", "nodeAffinity", "required")):
-            return False
-        if is_shared and claim["spec"]["accessModes"] == ["ReadWriteOncePod"]:
-            return False
-    others = {claim for other in _neighbours(pod, node, objects) for claim in claims(other)}
-    others |= {name(found) for found in objects.all("volumeattachments") if found["spec"]["nodeName"] == name(node)}
-    limits = [driver["allocatable"]["count"] for driver in items(objects.get("csinodes", name(node)), "spec", "drivers")]
-    return {*claims(pod)} <= others or all(len({*claims(pod), *others}) <= limit for limit in limits)
+def _is_eligible(constraint: Object, pod: Object, node: Object) -> bool:
+    """Whether the policies of a spread constraint let a node count."""
+    if constraint.get("nodeAffinityPolicy") != "Ignore" and not selects_node(pod, node):
+        return False
+    honoured = taints(node, "NoSchedule", "NoExecute") if constraint.get("nodeTaintsPolicy") == "Honor" else []
+    return all(tolerations(pod, taint) for taint in honoured)
 
 
-ABOUT_THE_NODE = nodes_are_selected, taints_are_tolerated, affinity_is_kept
-"""A stale cache may make the scheduler violate these, as nodes change and pods leave. The others hold in the true state."""
-FILTERS = (*ABOUT_THE_NODE, capacity_is_kept, ports_are_exclusive, anti_affinity_is_kept, skew_is_kept, volumes_are_usable)
+def _count(constraint: Object, pod: Object, others: Iterable[Object], domains: dict[str, str]) -> Counter[str | None]:
+    """Count the pods that a spread constraint selects, by the domains of their nodes. An empty selector selects none."""
+    if not any((constraint.get("labelSelector") or {}).values()) and not constraint.get("matchLabelKeys"):
+        return Counter()
+    peers = [other for other in others if namespace(other) == namespace(pod) and _selects_peer(constraint, pod, other)]
+    places = {(uid(peer), domains.get(node_of(peer))) for peer in peers if not is_deleted(peer)}
+    return Counter(domain for _, domain in places)
 
 
-def _rule(allows: Filter) -> Rule:
-    def holds(write: Write, history: History) -> Finding:
-        if not is_binding(write):
-            return None
-        states = history.recent() if allows in ABOUT_THE_NODE else [history.objects]
-        nodes = [(state.get("nodes", node_of(write.value)), state) for state in states]
-        return any(node is not None and allows(write.value, node, state) for node, state in nodes)
+@_filter(f"{SCHEDULING}topology-spread-constraints/")
+def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
+    """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one.
+    Otherwise the failure of one domain takes too many."""
+    constraints = [
+        each for each in items(pod, "spec", "topologySpreadConstraints") if each["whenUnsatisfiable"] == "DoNotSchedule"
+    ]
+    if not constraints:
+        return None
+    keys = {constraint["topologyKey"] for constraint in constraints}
+    if missing := keys - labels(node).keys():
+        return Violation(f"a node with the label {min(missing)}", name(node))
+    nodes = [other for other in cache.objects.all("nodes") if keys <= labels(other).keys()]
+    others = _placed(cache.pods.all("pods", namespace(pod)), pod)
+    for constraint in constraints:
+        key, skew = constraint["topologyKey"], constraint["maxSkew"]
+        domains = {name(other): labels(other)[key] for other in nodes if _is_eligible(constraint, pod, other)}
+        own = _count(constraint, pod, others, domains)[labels(node)[key]] + _selects_peer(constraint, pod, pod)
+        if own <= skew:
+            continue
+        counts = _count(constraint, pod, [*others, *cache.possible], domains)
+        sizes = [counts[domain] for domain in {*domains.values()}]
+        has_too_few = len(sizes) < constraint.get("minDomains", 1)
+        if has_too_few or sum(max(0, own - skew - size) for size in sizes) > _count(constraint, pod, cache.pending, {}).total():
+            least = 0 if has_too_few else min(sizes)
+            return Violation(f"at most {least + skew} matching pods in the {key} {labels(node)[key]}", own)
+    return True
 
-    return on("pods")(holds)._replace(id=allows.__name__, sentence=allows.__doc__ or "")
+
+# ---- volumes
 
 
-def bindings(*filters: Filter) -> list[Rule]:
-    """Return the rules that each binding passes these filters."""
-    return [*map(_rule, filters)]
+def _volumes(pods: Iterable[Object], objects: Objects) -> list[Object]:
+    used = [objects.get(CLAIMS, claim, namespace(pod)) for pod in pods for claim in claims(pod)]
+    return [volume for claim in used if claim and (volume := objects.get(VOLUMES, bound_volume(claim), ""))]
 
 
-def without_lag(rule: Rule) -> Rule:
-    """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
-
-    def holds(cause: object, history: History) -> Finding:
-        last = max(number for number, write in enumerate(history.writes, 1) if write.actor == "user")
-        return rule.holds(cause, replace(history, observed=last))
-
-    return rule._replace(holds=holds)
+def _reaches(node: Object, volume: Object) -> bool:
+    """Whether a node is in the topology of a volume. A label of a volume may have several zones."""
+    zones, zone = labels(volume).get(ZONE), labels(node).get(ZONE)
+    return (not zones or not zone or zone in zones.split("__")) and is_among(node, at(volume, "spec", "nodeAffinity", "required"))
 
 
-def _is_ours(pod: Object) -> bool:
-    return pod["spec"]["schedulerName"] == "default-scheduler" and not pod["spec"].get("schedulingGates")
+@_filter("concepts/storage/persistent-volumes/#node-affinity", CLAIMS, VOLUMES, is_mutual=True)
+def volumes_are_usable(pod: Object, node: Object, cache: Cache) -> Finding:
+    """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
+    Otherwise the pod never starts."""
+    ephemeral = [f"{name(pod)}-{volume['name']}" for volume in items(pod, "spec", "volumes") if "ephemeral" in volume]
+    for its_name in claims(pod):
+        claim = cache.objects.get(CLAIMS, its_name, namespace(pod))
+        if not claim or is_deleted(claim) or (its_name in ephemeral and controller(claim) != uid(pod)):
+            return Violation(f"its claim {its_name}", "one that is deleted or of another pod" if claim else "none")
+        if not bound_volume(claim):
+            return Violation("a bound claim", at(claim, "status", "phase"), claim)
+        volume = cache.objects.get(VOLUMES, bound_volume(claim), "")
+        if not volume or not _reaches(node, volume):
+            return Violation(f"a node that reaches the volume {bound_volume(claim)}", name(node))
+        if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
+            for other in _placed(cache.pods.all("pods", namespace(pod)), pod):
+                if its_name in claims(other) and cache.find_node(other):
+                    return Violation("one pod", f"{name(other)} and {name(pod)}", claim)
+    return True if claims(pod) else None
 
 
-@on("pods")
+@_filter("concepts/storage/storage-limits/", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, is_mutual=True)
+def volumes_can_be_attached(pod: Object, node: Object, cache: Cache) -> Finding:
+    """A pod is bound only to a node that can attach its volumes, within the limit of their driver. Otherwise it never starts."""
+    own = _volumes([pod], cache.objects)
+    if not any("csi" in volume["spec"] for volume in own):
+        return None
+    others = _volumes(cache.find_neighbours(pod, node), cache.objects)
+    if (at(node, "status", "nodeInfo", "kubeletVersion") or "v1.32") >= "v1.32":  # Older schedulers do not read attachments.
+        attached = [
+            at(found, "spec", "source", "persistentVolumeName") for found in cache.objects.on_node(ATTACHMENTS, name(node))
+        ]
+        others += filter(None, [cache.objects.get(VOLUMES, its_name, "") for its_name in attached if its_name])
+    for driver in items(cache.objects.get("csinodes", name(node), ""), "spec", "drivers"):
+        before, limit = _handles(others, driver), at(driver, "allocatable", "count")
+        total = len(before | _handles(own, driver))
+        if limit is not None and total > max(limit, len(before)):
+            return Violation(f"at most {limit} volumes of {driver['name']}", total, node)
+    return True
+
+
+def _handles(volumes: Iterable[Object], driver: Object) -> set[str]:
+    return {volume["spec"]["csi"]["volumeHandle"] for volume in volumes if at(volume, "spec", "csi", "driver") == driver["name"]}
+
+
+# ---- which pods are bound, and preemption
+
+
+def find_violation(pod: Object, node: Object, objects: Objects, rules: Iterable[Rule] = FILTERS) -> Violation | None:
+    """Return why a pod does not pass the filters of some rules on a node, or None."""
+    findings = (FILTERS[rule](pod, node, Cache(objects, objects)) for rule in rules)
+    return next((finding for finding in findings if isinstance(finding, Violation)), None)
+
+
+def _priority(pod: Object) -> int:
+    return int(pod["spec"].get("priority", 0))
+
+
+def _pending(pods: Iterable[Object]) -> list[Object]:
+    return [pod for pod in pods if not node_of(pod) and is_active(pod)]
+
+
+def _may_preempt(pod: Object, victim: Object) -> bool:
+    return pod["spec"].get("preemptionPolicy") != "Never" and _priority(pod) > _priority(victim)
+
+
+@on_binding(source="tasks/extend-kubernetes/configure-multiple-schedulers/")
 def only_own_pods_are_bound(write: Write, _history: History) -> Finding:
-    """The scheduler binds only pods that name it, and have no scheduling gate."""
-    return _is_ours(write.value) if is_binding(write) else None
+    """The scheduler binds only pods that name default-scheduler, and have no scheduling gate.
+    Otherwise it overrules the scheduler or the controller that is responsible for them."""
+    spec = write.value["spec"]
+    got = f"the gates {spec['schedulingGates']}" if spec.get("schedulingGates") else f"one of {spec.get('schedulerName')}"
+    return expect(_is_ours(write.value), "a pod of default-scheduler without scheduling gates", got)
 
 
-@on("pods")
+@on_binding(reads="nodes", needs=SCRIPT, source=f"{PRIORITY}#user-exposed-information")
 def nominations_are_respected(write: Write, history: History) -> Finding:
-    """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it."""
+    """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it.
+    Otherwise they preempt in vain. The real scheduler may drop a nomination before any write shows that."""
     pod, objects = write.value, history.objects
-    if not is_binding(write) or not (node := objects.get("nodes", node_of(pod))):
+    if not (node := objects.get("nodes", node_of(pod))):
         return None
     for other in objects.all("pods"):
-        if at(other, "status", "nominatedNodeName") == name(node) and other["spec"]["priority"] >= pod["spec"]["priority"]:
+        if at(other, "status", "nominatedNodeName") == name(node) and _priority(other) >= _priority(pod):
             objects = objects.with_("pods", [other | {"spec": other["spec"] | {"nodeName": name(node)}}])
-    return capacity_is_kept(pod, node, objects) and anti_affinity_is_kept(pod, node, objects)
+    violation = find_violation(pod, node, objects, (capacity_is_kept, anti_affinity_is_kept))
+    return True if violation is None else violation
 
 
-@converged()
-def pods_that_fit_are_bound(history: History) -> bool:
-    """No pod is pending while a node passes all filters for it."""
+@converged("pods", "nodes", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, source=f"{SCHEDULING}kube-scheduler/")
+def pods_that_fit_are_bound(history: History) -> Finding:
+    """No pod is pending while a node passes all filters for it. Otherwise it waits although the cluster has capacity."""
     objects = history.objects
-    pending = [pod for pod in objects.all("pods") if not node_of(pod) and is_active(pod) and _is_ours(pod)]
-    return not any(all(allows(pod, node, objects) for allows in FILTERS) for pod in pending for node in objects.all("nodes"))
+    for pod in _pending(objects.all("pods")):
+        if _is_ours(pod) and not pod["spec"].get("resourceClaims"):
+            for node in objects.all("nodes"):
+                if find_violation(pod, node, objects) is None:
+                    return Violation(f"a node such as {name(node)}", "none", pod)
+    return True
 
 
-@on("pods")
+@on_preemption()
+def victims_have_lower_priority(write: Write, history: History) -> Finding:
+    """The scheduler deletes a pod only while one of higher priority is pending that may preempt.
+    Otherwise a priority protects no pod."""
+    versions = [*history.objects.all("pods"), *(other.old for other in history.recent_writes("pods") if other.old)]
+    is_outranked = any(_may_preempt(pod, write.value) for pod in _pending(versions))
+    return expect(is_outranked, f"a pending pod that may preempt, with a priority above {_priority(write.value)}", "none")
+
+
+@on_preemption(reads="nodes", needs=SCRIPT)
 def victims_make_way(write: Write, history: History) -> Finding:
-    """A pod is preempted only for a pending pod of higher priority that may preempt, and that fits without the pods of lower
-    priority on that node, but not without those alone that were preempted before."""
-    if write.actor != SCHEDULER or not write.deletes:
-        return None
+    """A pod is preempted only for a pending pod that fits without the pods of lower priority on that node, but not without those
+    alone that were preempted before. Otherwise it ends in vain. The real scheduler also counts pods that it has only assumed."""
     victim = write.value
     for state in history.recent():
         node = state.get("nodes", node_of(victim))
-        pending = [pod for pod in state.all("pods") if not node_of(pod) and is_active(pod)]
-        pending = [pod for pod in pending if pod["spec"]["preemptionPolicy"] != "Never"]
-        if node and any(_needs(pod, victim, node, state, history.objects) for pod in pending):
+        if node and any(_needs(pod, victim, node, state, history.objects) for pod in _pending(state.all("pods"))):
             return True
-    return False
+    return Violation(f"a pending pod that needs its capacity on {node_of(victim)}", "none")
 
 
 def _needs(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:
     """Whether a pod fits on a node without some pods of lower priority, of which it needs the victim to go."""
-    lower = [other for other in _neighbours(pod, node, state) if other["spec"]["priority"] < pod["spec"]["priority"]]
+    lower = [other for other in Cache(state, state).find_neighbours(pod, node) if _may_preempt(pod, other)]
     others = [other for other in lower if uid(other) != uid(victim)]
-    gone = [other for other in others if is_deleted(now.with_uid("pods", uid(other)))]
+    deleted = [other for other in others if is_deleted(now.with_uid("pods", uid(other)))]
 
     def fits(*leaving: Object) -> bool:
-        return all(allows(pod, node, state.without("pods", leaving)) for allows in FILTERS)
+        return find_violation(pod, node, state.without("pods", leaving)) is None
 
-    return len(others) < len(lower) and fits(*lower) and not fits(*gone)
+    return len(others) < len(lower) and fits(*lower) and not fits(*deleted)

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     has,
     has_ended,
     is_deleted,
+    is_sidecar,
     items,
     name,
     node_of,
@@ -19,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.containers import KUBELET, is_overdue, is_sidecar
+from kubeproof.conformance.systems.kubernetes.rules.containers import KUBELET, is_overdue
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, Finding, on
 from kubeproof.impl.node.containers import Container
 

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converg
 from kubeproof.impl.cloud.provisioner import DRIVER
 
 VOLUMES, CLAIMS = "persistentvolumes", "persistentvolumeclaims"
+ATTACHMENTS = "volumeattachments"
 
 
 def claimant(volume: Object | None) -> str:

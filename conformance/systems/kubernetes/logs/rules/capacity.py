@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.amounts import ONE, Amounts, amounts, most, total_of, written
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import TERMINAL, Node, Object, Pod
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, most, written
 
 ID = "bind_within_capacity"
 
@@ -81,4 +81,4 @@ class Capacity(Rule):
 
 
 def _requests(pod: Pod) -> Amounts:
-    return total_of(pod.spec, "requests") | {"pods": ONE}
+    return pod.spec.total("requests") | {"pods": ONE}

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from kubeproof.conformance.systems.kubernetes.logs.amounts import Amounts
 from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
 
 EVIDENCE = 5
 """So many of the objects are named in a violation."""

@@ -6,8 +6,9 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+import msgspec
+
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.amounts import ONE, Amounts, amounts, asked_in, plus, total_of, written
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import (
     TERMINAL,
@@ -22,6 +23,8 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, plus, written
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 ID = "quota_never_exceeded"
 COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrollers", "resourcequotas", "secrets", "services"})
@@ -151,12 +154,12 @@ def _counted_by(limit: str) -> str:
 def _demanded(object_: Object | None) -> Amounts:
     # A pod that is being deleted ceases to count when its grace period is over.
     if isinstance(object_, Pod) and object_.status.phase not in TERMINAL and not object_.metadata.deletion_timestamp:
-        asked = {f"{kind}.{name}": each for kind in ("requests", "limits") for name, each in total_of(object_.spec, kind).items()}
-        return total_of(object_.spec, "requests") | asked | {"pods": ONE}
+        asked = {f"{kind}.{name}": each for kind in ("requests", "limits") for name, each in object_.spec.total(kind).items()}
+        return object_.spec.total("requests") | asked | {"pods": ONE}
     if isinstance(object_, Service):
         return {"services.loadbalancers": ONE * (object_.spec.type == "LoadBalancer")}
     if isinstance(object_, VolumeClaim):
-        storage = asked_in(bytes(object_.spec.resources), "requests").get("storage", 0)
+        storage = amounts(at(msgspec.json.decode(object_.spec.resources), "requests")).get("storage", 0)
         class_ = f"{object_.spec.storage_class_name}.storageclass.storage.k8s.io"
         return {"requests.storage": storage, f"{class_}/requests.storage": storage, f"{class_}/persistentvolumeclaims": ONE}
     return {}
@@ -168,7 +171,7 @@ def _is_in_scope(pod: PodSpec, scope: ScopeRequirement) -> bool:
     if name in ("Terminating", "NotTerminating"):
         return (pod.active_deadline_seconds is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):
-        asked = plus(total_of(pod, "requests"), total_of(pod, "limits"))
+        asked = plus(pod.total("requests"), pod.total("limits"))
         return (not asked.get("cpu") and not asked.get("memory")) == (name == "BestEffort")
     is_among = class_ in (scope.values or ())
     results = {"In": is_among, "NotIn": not is_among, "Exists": bool(class_), "DoesNotExist": not class_}

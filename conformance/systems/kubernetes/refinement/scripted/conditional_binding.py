@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, node_of, uid
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -19,7 +19,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     unary,
 )
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
-from kubeproof.conformance.systems.kubernetes.rules.placement import is_binding
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
 from kubeproof.models import conditional_binding as spec
@@ -37,7 +36,7 @@ class ConditionalBinding(Abstraction):
         self._read: set[str] = set()
 
     def leaves_out(self) -> list[str]:
-        is_covered = any(map(is_binding, self.writes)) and has_whole_processors(self.versions("pods"))
+        is_covered = any(write.change == BINDS for write in self.writes) and has_whole_processors(self.versions("pods"))
         return [] if is_covered else ["scripts without bindings, or with pods that request a part of a processor"]
 
     def state(self) -> Tuples:

@@ -11,7 +11,7 @@ from itertools import product
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, node_of, uid
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -22,7 +22,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
 )
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
 from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
-from kubeproof.conformance.systems.kubernetes.rules.placement import is_binding
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
@@ -66,7 +65,9 @@ class ControlPlane(Abstraction):
     def leaves_out(self) -> list[str]:
         pods = [write for write in self.writes if write.kind == "pods"]
         is_alone = {write.actor for write in pods if write.creates} == {"replicaset-controller"}
-        is_covered = is_alone and len({*map(uid, self.versions("replicasets"))}) == 1 and any(map(is_binding, pods))
+        is_covered = (
+            is_alone and len({*map(uid, self.versions("replicasets"))}) == 1 and any(write.change == BINDS for write in pods)
+        )
         return (
             []
             if is_covered and has_whole_processors(self.versions("pods"))
@@ -145,7 +146,7 @@ class ControlPlane(Abstraction):
         if write.old is None:
             yield self._create(pod)
             yield from self._applied((BIRTH, pod))
-        elif is_binding(write) and (node := step.objects.get("nodes", node_of(write.new))):
+        elif write.change == BINDS and (node := step.objects.get("nodes", node_of(write.new))):
             self._shares[pod] = share_for(write.value, node, {other: self._shares[other] for other in self._present()})
             self._senders[BINDING, pod] = self._leaders[SCHEDULER]
             yield "bind", {"w": self._leaders[SCHEDULER], "p": pod, "v": (BINDING, pod), "m": self._assignment(self._present())}

@@ -15,11 +15,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     labels,
     name,
     node_of,
+    selects_node,
     tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
     Elements,
@@ -45,7 +46,7 @@ class Filters(Abstraction):
         self._bound: dict[str, str] = {}
 
     def leaves_out(self) -> list[str]:
-        has_binding = any(write.kind == "pods" and placement.is_binding(write) for write in self.writes)
+        has_binding = any(write.change == BINDS for write in self.writes)
         return [] if has_binding and self.versions("nodes") else ["scripts without nodes and bindings"]
 
     def state(self) -> Tuples:
@@ -74,12 +75,10 @@ class Filters(Abstraction):
         nodes = [(node, self._nodes[node]) for node in elements[spec.Node]]
         pairs = [(p, q, one, two) for (p, one), (q, two) in product(pods, pods)]
         return {
-            spec.selects: [
-                (p, n) for (p, pod), (n, node) in product(pods, nodes) if placement.nodes_are_selected(pod, node, self._objects)
-            ],
+            spec.selects: [(p, n) for (p, pod), (n, node) in product(pods, nodes) if selects_node(pod, node)],
             spec.tainted: [(n, repr(taint)) for n, node in nodes for taint in placement.strict_taints(node)],
             spec.tolerates: [(p, t) for (p, pod), (t, taint) in product(pods, self._taints().items()) if tolerations(pod, taint)],
-            spec.same_port: [(p, q) for p, q, one, two in pairs if placement.share_a_port(one, two)],
+            spec.same_port: [(p, q) for p, q, one, two in pairs if placement.shared_ports(one, two)],
             spec.repels: [(p, q, key) for p, q, one, two in pairs for key in placement.repelling_keys(one, two, self._objects)],
             spec.near: [
                 (n, m, key)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, total_of
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, name, uid
-from kubeproof.conformance.systems.kubernetes.rules.placement import request
 
 
 class Share(NamedTuple):
@@ -21,9 +21,13 @@ class Share(NamedTuple):
         return [(self.node, number) for number in self.processors]
 
 
+def _processors(pod: Object) -> float:
+    return total_of(pod["spec"], "requests").get("cpu", 0) / ONE
+
+
 def has_whole_processors(pods: list[Object]) -> bool:
     """Whether no pod requests a part of a processor."""
-    return all(request(pod, "cpu").denominator == 1 for pod in pods)
+    return all(_processors(pod).is_integer() for pod in pods)
 
 
 def share_for(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
@@ -31,4 +35,4 @@ def share_for(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
     used = {unit for other, share in taken.items() if other != uid(pod) for unit in share.units}
     numbers = range(int(amount(at(node, "status", "allocatable", "cpu"))))
     free_first = sorted(numbers, key=lambda number: (name(node), number) in used)
-    return Share(name(node), tuple(free_first[: ceil(request(pod, "cpu"))]))
+    return Share(name(node), tuple(free_first[: ceil(_processors(pod))]))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
-from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
+from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
     HOLD,
@@ -35,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import RULES, scheduling
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import FILTERS, RULES, scheduling
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 
@@ -122,6 +124,16 @@ def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
     return (together(*[change() for _ in range(random.choice((1, 1, 2)))]) for _ in range(count))
 
 
+def _without_lag(rule: Rule) -> Rule:
+    """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
+
+    def holds(cause: object, history: History) -> Finding:
+        last = max(number for number, write in enumerate(history.writes, 1) if write.actor == "user")
+        return rule.holds(cause, replace(history, observed=last))
+
+    return rule._replace(holds=holds)
+
+
 CLUSTER = (
     *(node(name, {ZONE: ZONES[number % 2]}) for number, name in enumerate(HOSTS)),
     *(volume("single", mode="ReadWriteOncePod"), claim("single", mode="ReadWriteOncePod"), _bind("single", "single")),
@@ -131,15 +143,15 @@ CLUSTER = (
 def churn() -> Script:
     """Pods with all kinds of demands come, change and go, and so do nodes. After each change, no pod that fits is pending."""
     actions: list[Action] = [action for change in _changes(80, [""]) for action in (change, Converge())]
-    return scheduling(CLUSTER, *actions)._replace(rules=[*map(placement.without_lag, RULES)])
+    return scheduling(CLUSTER, *actions)._replace(rules=[*map(_without_lag, RULES)])
 
 
 def churn_of_priorities() -> Script:
     """Pods of three priorities come, change and go, and preempt each other, while nodes change."""
     classes = {"low": 1, "middle": 2, "high": 3}
     setup = *CLUSTER, *(create(PRIORITY_CLASSES, name, value=value) for name, value in classes.items())
-    rules = *placement.bindings(*placement.FILTERS), placement.victims_make_way, placement.nominations_are_respected
-    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(placement.without_lag, rules)])
+    rules = *FILTERS, placement.victims_make_way, placement.nominations_are_respected
+    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(_without_lag, rules)])
 
 
 def _on(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
@@ -224,8 +236,8 @@ def queued_pods() -> Script:
         _urgent("urgent"),
     ]
     script = scheduling([*_full_node(), pod("wary", affinity=repels, nodeName="a")], *actions)
-    rules = *placement.bindings(*placement.FILTERS), placement.victims_make_way
-    return script._replace(rules=[*map(placement.without_lag, rules)])
+    rules = *FILTERS, placement.victims_make_way
+    return script._replace(rules=[*map(_without_lag, rules)])
 
 
 def replaced_victim() -> Script:

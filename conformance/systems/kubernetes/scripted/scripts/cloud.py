@@ -201,7 +201,7 @@ def provisioning() -> Script:
         disks_suit_their_claim,
         disks_are_changed_safely,
         data_is_retained,
-        *placement.bindings(placement.volumes_are_usable),
+        placement.volumes_are_usable,
     )
     return Script(rules, setup, actions, CONTROLLERS, provisioner, CORRECT)
 

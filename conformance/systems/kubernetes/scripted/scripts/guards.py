@@ -5,11 +5,10 @@ from __future__ import annotations
 from base64 import b64encode
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import api
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     CLUSTER_ROLES,

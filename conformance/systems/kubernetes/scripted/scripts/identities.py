@@ -162,7 +162,7 @@ def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **li
     pods = template(nodeName="", nodeSelector=agents)
     spec: dict[str, Any] = {"updateStrategy": {"rollingUpdate": limits}, "minReadySeconds": ready_s, "revisionHistoryLimit": 0}
     setup = ACCOUNT, *nodes, workload(DAEMON_SETS, template=pods, **spec), Wait(ready_s)
-    rules = identities.one_daemon_per_node, identities.daemons_stay_available, *placement.bindings(placement.nodes_are_selected)
+    rules = identities.one_daemon_per_node, identities.daemons_stay_available, placement.nodes_are_selected
     return Script(
         [*rules, *more], setup, actions, [DAEMON_SET], scheduler=CORRECT, kubelets="abc", disturbed=("daemonsets", "pods")
     )

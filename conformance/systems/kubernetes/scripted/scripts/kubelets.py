@@ -6,11 +6,10 @@ from itertools import product
 from math import inf
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, Object, at
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import containers as rules
 from kubeproof.conformance.systems.kubernetes.rules import reports
-from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, container, node, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,

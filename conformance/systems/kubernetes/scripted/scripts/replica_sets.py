@@ -76,7 +76,7 @@ def scheduled_replicas() -> Script:
     pods = workload(REPLICA_SETS, replicas=1, template=template(nodeName="", containers=[container(cpu="2")]))
     setup = ACCOUNT, node("a", allocatable={"cpu": "3"}), node("b", allocatable={"cpu": "2"}), pods
     actions = scale(REPLICA_SETS, 3), remove(nth_pod(0)), scale(REPLICA_SETS, 2), Converge(1)
-    rules = *COUNTS, *placement.bindings(placement.capacity_is_kept)
+    rules = *COUNTS, placement.capacity_is_kept
     return Script(rules, setup, actions, [controller(Bugs())], scheduler=CORRECT, disturbed=("pods", "pods/binding"))
 
 

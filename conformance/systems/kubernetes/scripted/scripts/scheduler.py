@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE, Object
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.rules.placement import REQUIRED
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     DRIVER,
@@ -51,8 +51,16 @@ from kubeproof.impl.scheduler.framework import bugs
 
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 STORAGE = "/apis/storage.k8s.io/v1"
-RULES = *placement.bindings(*placement.FILTERS), placement.only_own_pods_are_bound, placement.pods_that_fit_are_bound
 ZONES = node("a", {ZONE: "one"}), node("b", {ZONE: "one"}), node("c", {ZONE: "two"})
+
+
+def _for_each_binding(rule: Rule) -> Rule:
+    """Return a filter that any binding tests. It may matter only for a pod that a correct scheduler never binds."""
+    return rule._replace(holds=lambda write, history: True if (found := rule.holds(write, history)) is None else found)
+
+
+FILTERS = [*map(_for_each_binding, placement.FILTERS)]
+RULES = *FILTERS, placement.only_own_pods_are_bound, placement.pods_that_fit_are_bound
 
 
 def _correct(given: configuration.Configuration) -> configuration.Configuration:
@@ -303,7 +311,7 @@ def preemption() -> Script:
         together(_sized("polite", "3", priorityClassName="polite"), _sized("huge", "4", **high)),
         *(_sized("urgent", "2", **high), _sized("thief", "2"), remove("low")),
     ]
-    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way])
+    return scheduling(setup, *actions)._replace(rules=[*RULES, placement.victims_make_way, placement.victims_have_lower_priority])
 
 
 def profiles() -> Script:
