@@ -40,6 +40,13 @@ _ADVICE = {
     "watch_makes_progress": (
         "Kubernetes sets no deadline, but the clients of this watch act on a stale cache. Restart its API server."
     ),
+    "write_takes_effect": (
+        "Kubernetes allows this only if admission has changed the object. Look for MutatingAdmissionPolicies and admission "
+        "plugins, which the audit log does not name."
+    ),
+    "generation_counts_changes": (
+        "Kubernetes does not allow this: controllers may ignore the change. Find out who writes to etcd without an API server."
+    ),
     "unique_cluster_ip": "Kubernetes does not allow this. Create one of the Services again.",
     "election_safety": (
         "Raft does not allow this: a member was started with --force-new-cluster or peers.json while the others were running. "

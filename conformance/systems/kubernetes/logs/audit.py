@@ -19,7 +19,8 @@ from kubeproof.conformance.systems.kubernetes.logs.bodies import (
     has_finalizers_in_spec,
 )
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
-from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_mutated
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Page, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import (
     EVENTS,
     NODE_LEASES,
@@ -41,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import (
     listed,
     listing_of,
     options_of,
+    read_rows,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
 
@@ -59,6 +61,8 @@ VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "delete
 NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
 GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
 """A deletion only marks these, even without a finalizer."""
+COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
+"""Others write only some fields of what they are sent."""
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 SERVER = "system:apiserver"
 """The user as which an API server sends requests to itself. Each process makes up a uid for it."""
@@ -180,6 +184,8 @@ class AuditReader:
             return _failed(event, reference, status, request, resource)
         response = document_in("responseObject", content, place) if content and content != b"null" else Document()
         request.at = version_of(response.metadata.resource_version)
+        if reference.subresource == "scale" and content:
+            request.replicas = _scale(content).spec.replicas
         if verb == "get":
             return _get(event, reference, request, resource, response, content)
         if verb == "list":
@@ -191,12 +197,12 @@ class AuditReader:
         if verb == "deletecollection":
             return _collection(event, request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
+        if event.request_object and verb != "delete" and reference.subresource in COMPARED_SUBRESOURCES:
+            _compare(event, found[0], request.subresource, response, content)
         if content and content != b"null":
             self._audited.with_bodies.add(resource)
         else:
             self._audited.without_bodies.add(resource)
-        if reference.subresource == "scale" and content:
-            request.replicas = _scale(content).spec.replicas
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
         return found
@@ -204,7 +210,8 @@ class AuditReader:
     def _note_renewal(self, event: AuditEvent, reference: _Reference, request: Request, content: bytes, name: str) -> None:
         if request.at:
             spec = decode_lease(content).spec
-            if spec.lease_transitions is not None and spec.holder_identity and (request.verb != "patch" or _is_elector(event)):
+            is_counted = spec.lease_transitions is not None and request.verb != "patch"
+            if spec.holder_identity and (is_counted or _is_elector(event)):
                 self._note_lease(event, reference, request, spec.holder_identity, name)
         if _is_elector(event) and name:
             lease = f"{reference.namespace}/{name}"
@@ -299,18 +306,10 @@ def _sighting(source: str, change: int, request: Request, resource: str, respons
     metadata, kind = response.metadata, response.kind
     name = f"{metadata.namespace}/{metadata.name}"
     form = facts.PARTIAL if kind == "PartialObjectMetadata" else response.api_version
-    return Sighting(
-        request.at,
-        request.place,
-        source,
-        change,
-        resource,
-        name,
-        metadata.uid,
-        b"" if kind == "Scale" else content,
-        form,
-        request,
-    )
+    sighting = Sighting(request.at, request.place, source, change, resource, name, metadata.uid, content, form, request)
+    if kind == "Scale":
+        sighting.content, sighting.loss = b"", ()
+    return sighting
 
 
 def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
@@ -326,10 +325,14 @@ def _get(
     event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, content: bytes
 ) -> Sequence[Fact]:
     if not request.at:
-        return ()
+        if not reference.name or "resourceVersion" in options_of(event.uri):
+            return ()
+        return (Outcome(request.ended, request, facts.FOUND, resource, _named(reference, resource)),)
     sighting = _sighting(facts.GET, facts.PRESENT, request, resource, response, content)
     if response.kind == "Table":
         sighting.name, sighting.content = _named(reference, resource), b""
+        for row in read_rows(response, resource, request.place)[0][:1]:
+            sighting = msgspec.structs.replace(row, source=facts.GET, request=request)
     if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
         sighting.request, sighting.until = None, version_of(wanted)
     return _with_requested(sighting, reference)
@@ -340,15 +343,18 @@ def _list(event: AuditEvent, reference: _Reference, request: Request, resource: 
         return ()
     options = options_of(event.uri)
     listing = listing_of(request, resource, "" if resource == "namespaces" else reference.namespace, options)
-    if not response.items:  # a Table
-        return (listing,)
-    items = items_in(response.items, resource, request.place, form_of(response))
-    is_continued, has_more = "continue" in options, bool(response.metadata.continue_)
-    if (is_continued or has_more) and not items:
-        return (listing,)
-    first, last = items[0].name if is_continued else "", items[-1].name if has_more else ""
-    listing.scope = msgspec.structs.replace(listing.scope, first=first, last=last)
-    return listed(listing, items)
+    metadata = response.metadata
+    if "continue" in options or metadata.continue_ or metadata.remaining_item_count:
+        limit, token = version_of(options.get("limit", "")), options.get("continue", "")
+        listing.page = Page(request.began, limit, token, metadata.continue_, metadata.remaining_item_count)
+    if response.items:
+        return listed(listing, items_in(response.items, resource, request.place, form_of(response)))
+    if response.rows:
+        items, count = read_rows(response, resource, request.place)
+        if len(items) == count:
+            return listed(listing, items)
+        listing.count = None if listing.page else count
+    return (listing,)
 
 
 def _collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
@@ -410,18 +416,24 @@ def _write(
     if not request.at:
         is_removed = verb == "delete" and bool(content) and change == facts.DELETED
         uid = metadata.uid or (deleted_uid(response.details) if is_removed else "")
-        return (
-            Outcome(
-                request.ended,
-                request,
-                facts.REMOVED if is_removed else facts.ACCEPTED,
-                resource,
-                _named(reference, resource),
-                uid,
-            ),
-        )
+        result = facts.REMOVED if is_removed else facts.ACCEPTED
+        if verb == "delete" and not is_removed and body is not NOTHING_SENT:  # only the body tells that it is no dry run
+            result = facts.DELETING
+        return (Outcome(request.ended, request, result, resource, _named(reference, resource), uid),)
     sighting = _sighting(facts.WRITE, change, request, resource, response, content)
     return (sighting,) if verb == "create" else _with_requested(sighting, reference)
+
+
+def _compare(event: AuditEvent, fact: Fact, subresource: str, response: Document, content: bytes) -> None:
+    """Note what a response lacks of the body of its write. Without a response, keep the body for the history to tell."""
+    sent, annotations = bytes(event.request_object), bytes(event.annotations)
+    if type(fact) is Sighting:
+        # A PartialObjectMetadata lacks even the fields that its resource always stores.
+        resource = "" if fact.form == facts.PARTIAL else fact.resource
+        loss = response.kind != "Table" and find_loss(sent, content, resource, subresource, annotations)
+        fact.loss = loss.texts if loss else ()
+    elif type(fact) is Outcome and not content and not is_mutated(annotations):
+        fact.sent = sent
 
 
 def _change_by_deletion(response: Document) -> int:

@@ -85,11 +85,12 @@ class ClientReader:
             return (listing,)
         if is_success and at:
             return (_sighting(request, line, resource, name, options),)
-        request.at, result = 0, facts.ACCEPTED
+        request.at = 0
+        result = {"get": facts.FOUND, "delete": facts.DELETING}.get(verb, facts.ACCEPTED)
         if not is_success:
             posted = "post" if target.subresource and verb == "create" else verb
             result = failure(posted, line.code or 0, line.reason or "", line.message or "", short)
-        if verb == "get" and (result != facts.NOT_FOUND or "resourceVersion" in options):
+        if verb == "get" and (result not in (facts.FOUND, facts.NOT_FOUND) or "resourceVersion" in options):
             return ()
         return (Outcome(request.ended, request, result, resource, name, line.uid or "", subresource=target.subresource),)
 

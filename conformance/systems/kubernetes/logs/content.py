@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import msgspec
@@ -15,16 +16,28 @@ _EMPTY: tuple[Any, ...] = (None, {}, [])
 """Encoders differ in whether they write these."""
 
 
+Path = tuple[str | int, ...]
+
+
 class Difference(NamedTuple):
-    """A field, and its two values as text."""
+    """A field, and its two values; None where it is absent."""
 
-    field: str
-    first: str
-    second: str
+    path: Path
+    first: Any
+    second: Any
+
+    @property
+    def field(self) -> str:
+        return "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in self.path).removeprefix(".")
+
+    @property
+    def texts(self) -> tuple[str, str, str]:
+        """The field and the values, for a message."""
+        return self.field, _text(self.first), _text(self.second)
 
 
-def difference(first: bytes, first_form: str, second: bytes, second_form: str) -> Difference | None:
-    """The first field in which two sightings of a version differ."""
+def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
+    """The fields in which two sightings of a version differ."""
     one, other = _comparable(first), _comparable(second)
     if first_form != second_form and REDUCED in (first_form, second_form):
         one, other = reduced(one), reduced(other)
@@ -32,9 +45,8 @@ def difference(first: bytes, first_form: str, second: bytes, second_form: str) -
     if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
         # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
         one, other = ({"metadata": {**each["metadata"], "annotations": None}} for each in (one, other))
-    if _canonical(one) == _canonical(other):
-        return None
-    return _difference("", one, other)
+    if _canonical(one) != _canonical(other):
+        yield from differences((), one, other)
 
 
 def _comparable(content: bytes) -> dict[str, Any]:
@@ -49,19 +61,17 @@ def _comparable(content: bytes) -> dict[str, Any]:
 _canonical = msgspec.json.Encoder(order="sorted").encode
 
 
-def _difference(path: str, one: Any, other: Any) -> Difference | None:
-    if isinstance(one, dict) and isinstance(other, dict | None):
-        other = other or {}
-        parts = [(f"{path}.{key}", one.get(key), other.get(key)) for key in sorted(one.keys() | other.keys())]
-    elif one is None and isinstance(other, dict):
-        return _difference(path, {}, other)
+def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
+    """The fields in which two values differ."""
+    if isinstance(one, dict | None) and isinstance(other, dict | None):
+        one, other = one or {}, other or {}
+        for key in sorted(one.keys() | other.keys()):
+            yield from differences((*path, key), one.get(key), other.get(key))
     elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-        parts = [(f"{path}[{index}]", *pair) for index, pair in enumerate(zip(one, other, strict=True))]
-    elif _is_equal(one, other) or (one in _EMPTY and other in _EMPTY):
-        return None
-    else:
-        return Difference(path.removeprefix("."), _text(one), _text(other))
-    return next(filter(None, (_difference(*part) for part in parts)), None)
+        for index, pair in enumerate(zip(one, other, strict=True)):
+            yield from differences((*path, index), *pair)
+    elif not _is_equal(one, other) and not (one in _EMPTY and other in _EMPTY):
+        yield Difference(path, one, other)
 
 
 def _is_equal(one: Any, other: Any) -> bool:
@@ -72,26 +82,3 @@ def _is_equal(one: Any, other: Any) -> bool:
 def _text(value: Any) -> str:
     text = "nothing" if value is None else _canonical(value).decode()
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
-
-
-def has_effect_of(content: bytes, sent: bytes, subresource: str) -> bool:
-    """Whether an object has all that a create, update or merge patch has sent. False if that is nothing, or a JSON patch."""
-    body = msgspec.json.decode(sent)
-    if not isinstance(body, dict):
-        return False
-    if subresource == "status":
-        wanted = {"status": body.get("status")}
-    else:
-        metadata = body["metadata"] if isinstance(body.get("metadata"), dict) else {}
-        wanted = {key: value for key, value in body.items() if key not in ("kind", "apiVersion", "status")}
-        wanted["metadata"] = {key: metadata[key] for key in ("labels", "annotations", "finalizers") if key in metadata}
-    return _contains(msgspec.json.decode(content), wanted)
-
-
-def _contains(value: Any, wanted: Any) -> bool:
-    if isinstance(wanted, dict) and isinstance(value, dict | None):
-        # Keys with $ are directives of strategic merge patches.
-        return all(_contains((value or {}).get(key), part) for key, part in wanted.items() if not key.startswith("$"))
-    if isinstance(wanted, list) and isinstance(value, list) and wanted:
-        return all(any(_contains(item, part) for item in value) for part in wanted)
-    return _is_equal(value, wanted) or (value in _EMPTY and wanted in _EMPTY)

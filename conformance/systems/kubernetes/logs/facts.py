@@ -70,16 +70,26 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     until: int = 0
     stream: int = NO_STREAM
     leg: int | None = None
+    loss: tuple[str, ...] | None = None
+    """A field that its write has sent, with that value and the one in the response. Empty if there is none; None if unknown."""
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):
-    """The objects that a list is about. A page has the names from `first` to `last`, where they are given."""
+    """The objects that a list is about."""
 
     namespace: str = ""
     labels: str = ""
     fields: str = ""
-    first: str = ""
-    last: str = ""
+
+
+class Page(Struct, array_like=True, gc=False, frozen=True):
+    """A part of a list: the `token` that was sent, and the `next_token` and the number of `remaining` items in the response."""
+
+    began: float
+    limit: int
+    token: str
+    next_token: str
+    remaining: int | None
 
 
 class Listing(Struct, array_like=True, gc=False, tag=1):
@@ -100,19 +110,20 @@ class Listing(Struct, array_like=True, gc=False, tag=1):
     """The number of items, where the line has only that."""
     stream: int = NO_STREAM
     """The stream that begins with it, and has its namespace."""
+    page: Page | None = None
 
 
 # The results of requests whose responses have no version.
 BOUND, DELETING, REMOVED, ACCEPTED = "bound", "deleting", "removed", "accepted"
 NOT_FOUND, EXISTS, CONFLICT, REJECTED = "not found", "exists", "conflict", "rejected"
-UNKNOWN = "unknown"
+FOUND, UNKNOWN = "found", "unknown"
 SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
 
 
 class Outcome(Struct, array_like=True, gc=False, tag=2):
     """A response without a version, which only its times place in the history.
 
-    `node` is the target of a binding, and `sent` the body of a rejected write.
+    `node` is the target of a binding, and `sent` the body of a write.
     """
 
     ended: float

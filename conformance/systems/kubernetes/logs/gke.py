@@ -44,6 +44,7 @@ def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
         "responseStatus": _status(payload.get("status") or {}),
         "requestReceivedTimestamp": ended - LONGEST_REQUEST,
         "stageTimestamp": ended,
+        "annotations": entry.get("labels") or {},
     }
     for name in ("request", "response"):
         if isinstance(body := payload.get(name), dict):

@@ -14,7 +14,7 @@ from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks, Window
 from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
-from kubeproof.conformance.systems.kubernetes.logs.facts import DELETED, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import DELETED, REDUCED, Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, Object, described
 
 REMEMBERED = 20_000
@@ -104,6 +104,11 @@ class Version(Struct, gc=False, eq=False):
         return not self.change & DELETED
 
     @property
+    def is_whole(self) -> bool:
+        """Whether a line has all its fields."""
+        return self.object is not None and self.fullest.form != REDUCED
+
+    @property
     def is_direct(self) -> bool:
         """Whether no version is missing between `before` and this one."""
         return self.before is not None and self.before.until >= self.at - 1
@@ -141,6 +146,11 @@ class History:
         self._listed_at: dict[str, int] = {}
         self._gap = self._numbered = self._forgotten = 0
         """The last revision of which no log tells, the last of which one does, and the last that is forgotten."""
+
+    @property
+    def revision(self) -> int:
+        """The latest revision that was taken."""
+        return self._numbered
 
     def append(self, version: Version) -> Version | None:
         """Add the next version, and find its object. Returns the last version of that object with content."""

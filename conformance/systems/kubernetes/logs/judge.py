@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, partial
 from itertools import chain
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts import (
     DELETED,
+    DELETING,
     ETCD,
     LIST,
+    MODIFIED,
     NO_ACTOR,
     NO_STREAM,
     PARTIAL,
@@ -58,6 +60,8 @@ class Judge:
         self._at = 0
         self._open: list[Version] = []
         """The versions at the current revision. There is one, unless the logs are wrong."""
+        self._marks: list[tuple[Sighting, Request]] = []
+        """The responses to graceful deletions, which are merged after the other sightings of their revision."""
         self._listings: list[Listing] = []
         self._outcomes: Iterator[Outcome] = iter(())
         self._outcome: Outcome | None = None
@@ -95,7 +99,10 @@ class Judge:
                 self._close()
                 self._at = fact.at
             if type(fact) is Sighting:
-                self._merge(fact)
+                if fact.change == MODIFIED and fact.request is not None and fact.request.verb == "delete":
+                    self._marks.append((fact, fact.request))
+                else:
+                    self._merge(fact)
             elif type(fact) is Listing:
                 self._listings.append(fact)
         self.history.trim()
@@ -132,12 +139,28 @@ class Judge:
                 version.until, version.listed = sighting.until, sighting
         if request is None:
             return
+        if sighting.loss is not None:
+            for method in self._methods("compared"):
+                method(sighting, request)
         # A write that changes nothing has read the version that it returns.
         if not (request.is_new or sighting.change & DELETED) and (version.read is None or request.began > version.read.began):
             version.read = request
         if request.verb != "list" and (later := self._clocks.take(request)):
             for method in self._methods("overtaken"):
                 method(request, later)
+
+    def _merge_mark(self, sighting: Sighting, request: Request) -> None:
+        """A deletion that loses the race with another one returns the version that it has read, with its own deletionTimestamp.
+
+        That content was never stored (k8s.io/apiserver, errAlreadyDeleting), so it only says that the object is being deleted.
+        """
+        contents = [each.fullest.content for each in self._open if _is_same_object(each, sighting)]
+        if not any(content and b'"deletionTimestamp"' not in content for content in contents):
+            self._merge(sighting)
+            return
+        request.at = 0
+        outcome = Outcome(request.ended, request, DELETING, sighting.resource, sighting.name, sighting.uid)
+        self._agenda.after(request, partial(self._respond, outcome))
 
     def _known(self, sighting: Sighting) -> Version | None:
         """Compare a sighting with the earlier ones of its revision. Returns the version of its object, if they have one."""
@@ -154,6 +177,8 @@ class Judge:
     def _close(self) -> None:
         """All sightings of the current revision were taken."""
         history = self.history
+        while self._marks:
+            self._merge_mark(*self._marks.pop(0))
         for version in self._open:
             fullest = version.fullest
             decode, methods = self._for_resource(version.life.resource)
@@ -168,10 +193,11 @@ class Judge:
             if version.change & DELETED:
                 history.retire(version.life)
         self._open = []
-        while self._listings:
-            listing = self._listings.pop()
-            for method in self._methods("listed"):
-                method(listing)
+        if self._listings:
+            for listing in sorted(self._listings, key=lambda each: each.page.began if each.page else 0):
+                for method in self._methods("listed"):
+                    method(listing)
+            self._listings = []
         passed = self._clocks.now - CLOCKS_DIFFER_S - self._clocks.shown_s
         if self._agenda.next < passed or (self._outcome is not None and self._outcome.ended < passed):
             self._check_timed(passed)
@@ -180,10 +206,13 @@ class Judge:
         """Check the responses that ended before a time. The history has now passed the revisions at which they took effect."""
         while (outcome := self._outcome) is not None and outcome.ended < time:
             self._outcome = next(self._outcomes, None)
-            window = self.history.window(outcome.request)
-            for method in self._methods("responded", outcome.resource):
-                method(outcome, window)
+            self._respond(outcome)
         self._agenda.run_until(time)
+
+    def _respond(self, outcome: Outcome) -> None:
+        window = self.history.window(outcome.request)
+        for method in self._methods("responded", outcome.resource):
+            method(outcome, window)
 
 
 def _is_same_object(version: Version, sighting: Sighting) -> bool:

@@ -96,6 +96,7 @@ class DocumentMetadata(Metadata, frozen=True):
     uid: str = ""
     resource_version: str = ""
     continue_: str = msgspec.field(default="", name="continue")
+    remaining_item_count: int | None = None
 
 
 class Object(Fields, frozen=True):
@@ -105,17 +106,18 @@ class Object(Fields, frozen=True):
 
 
 class Document(Fields, frozen=True):
-    """The body of a response or an event: an object, a list or a Status."""
+    """The body of a response or an event: an object, a list, a Table or a Status."""
 
     kind: str = ""
     api_version: str = ""
     metadata: DocumentMetadata = DocumentMetadata()
     items: Raw = Raw(b"")
+    rows: Raw = Raw(b"")
     details: Raw = Raw(b"")
 
 
 class LeaseSpec(Fields, frozen=True):
-    """`lease_transitions` is counted only where the holder is elected."""
+    """client-go's electors count `lease_transitions`. Other electors may not."""
 
     holder_identity: str | None = None
     lease_duration_seconds: int | None = None

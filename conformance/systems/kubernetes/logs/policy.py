@@ -30,6 +30,7 @@ _NEEDED = {
     _PODS: (
         *("no_change_after_delete", "revision_not_reused", "revision_unique", "cas_no_lost_update", "delete_hits_uid"),
         *("bind_once", "bind_within_capacity", "no_evict_healthy", "revisions_follow_time", "metadata_never_goes_back"),
+        *("write_takes_effect", "generation_counts_changes"),
     ),
     _LEASES: (
         *("release_only_own", "lease_takeover_after_expiry", "one_active_leader", "no_evict_healthy"),

@@ -194,6 +194,16 @@ PROPERTIES = (
         "A watch does not stay open and silent for good while other watches of its server deliver later changes.",
         "watches of two resources of one server that are recorded for more than 10 s, up to their end",
     ),
+    Property(
+        "write_takes_effect",
+        "After an accepted create, update or patch, the object has the values that were sent, unless a webhook has changed them.",
+        "writes with the bodies of request and response",
+    ),
+    Property(
+        "generation_counts_changes",
+        "The generation of a workload or a custom object rises when its spec changes, by one at a time, and not with its status.",
+        "two versions of such an object",
+    ),
 )
 """In the order in which violations are reported: a cause before what may follow from it."""
 

@@ -13,7 +13,7 @@ from msgspec import Raw
 from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Outcome, Request, Scope, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.objects import Document, decode_document, version_of
+from kubeproof.conformance.systems.kubernetes.logs.objects import Document, Fields, decode_document, version_of
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
@@ -68,13 +68,28 @@ def is_dry_run(uri: str) -> bool:
     return "dryRun=" in uri and "dryRun" in options_of(uri)
 
 
+class _Row(Fields, frozen=True):
+    object: Raw = Raw(b"null")
+
+
 _items = msgspec.json.Decoder(list[Raw] | None).decode
+_rows = msgspec.json.Decoder(list[_Row] | None).decode
 
 
 def items_in(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
     """The items of a list."""
+    return _sightings((_items(raw) if raw else None) or (), resource, place, form)
+
+
+def read_rows(table: Document, resource: str, place: int) -> tuple[list[Sighting], int]:
+    """The objects in a Table, and the number of its rows. With includeObject=None these have no objects."""
+    rows = (_rows(table.rows) if table.rows else None) or ()
+    return _sightings([row.object for row in rows if bytes(row.object) != b"null"], resource, place, ""), len(rows)
+
+
+def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> list[Sighting]:
     found = []
-    for index, item in enumerate((_items(raw) if raw else None) or ()):
+    for index, item in enumerate(items):
         content = bytes(item)
         document = document_in(f"items[{index}]", content, place)
         metadata = document.metadata

@@ -108,9 +108,11 @@ class WatchReader:
         begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
         if line.page == 1:
             items = []
-        elif (begun_at, page) != (version, line.page - 1):  # the pages are not in order, so the list says nothing
+        elif (begun_at, page) != (version, line.page - 1):
             stream.interrupt()
-            return ()
+            if page != line.page - 1:  # the pages are not in order, so the list says nothing
+                return ()
+            return (Listing(version, place, stream.resource, None, oldest=begun_at, newest=begun_at),)
         for item in items_in(line.items, stream.resource, place):
             item.resource = _resource_in(stream, item.form)
             item.form = facts.REDUCED if line.reduced else item.form

@@ -4,6 +4,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import Addres
 from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import Bindings
 from kubeproof.conformance.systems.kubernetes.logs.rules.capacity import Capacity
 from kubeproof.conformance.systems.kubernetes.logs.rules.completeness import Completeness, Progress
+from kubeproof.conformance.systems.kubernetes.logs.rules.effects import Effects
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import Elections
 from kubeproof.conformance.systems.kubernetes.logs.rules.events import Events
 from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import Evictions
@@ -24,6 +25,7 @@ RULES: tuple[type[Rule], ...] = (
     Completeness,
     Progress,
     Existence,
+    Effects,
     Lists,
     Rejections,
     DryRuns,

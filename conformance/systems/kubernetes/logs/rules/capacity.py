@@ -67,6 +67,8 @@ class Capacity(Rule):
     def _check(self, version: Version, node: str, requests: Amounts) -> None:
         self.checked(ID)
         ledger, limits = self._ledgers[node], self._allocatable[node]
+        if not requests.keys() <= limits.keys():
+            self._check_unlisted(version, self.history.latest["nodes"].get(f"/{node}"), requests, limits)
         for resource in ledger.exceeded(requests, limits):
             total, proven = ledger.totals[resource], ledger.proven(self.history, resource, version.at)
             self.findings.suspected(
@@ -78,6 +80,20 @@ class Capacity(Rule):
                 lacks="recorded watch of pods",
             )
             return
+
+    def _check_unlisted(self, version: Version, node: Version | None, requests: Amounts, limits: Amounts) -> None:
+        """A node has none of a resource that it does not list. A device plugin may add it in a version that no log has."""
+        resource = next((name for name, amount in requests.items() if amount and name not in limits and name != "pods"), None)
+        if node is None or resource is None:
+            return
+        self.findings.suspected(
+            ID,
+            f"pod {version.life.name} requests {written(requests[resource])} {resource}, but {node.life.name[1:]} has none",
+            (node.place, f"its status.allocatable lacks {resource}"),
+            (version.place, "the pod is bound"),
+            is_proven=lambda: self.history.outlasted(node, version.at) or (node.next_at > version.at and resource not in limits),
+            lacks="recorded watch of nodes",
+        )
 
 
 def _requests(pod: Pod) -> Amounts:

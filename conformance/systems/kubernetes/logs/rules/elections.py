@@ -6,7 +6,7 @@ from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Lease, LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.objects import NODE_LEASES, Lease, LeaseSpec
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure
 
@@ -53,7 +53,9 @@ class Elections(Rule):
 
     def _check_transitions(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, is_direct: bool) -> None:
         was, now = old.holder_identity, new.holder_identity
-        counted = (new.lease_transitions or 0) - (old.lease_transitions or 0)
+        if old.lease_transitions is None or new.lease_transitions is None:
+            return
+        counted = new.lease_transitions - old.lease_transitions
         self.checked("lease_transitions_counted")
         if not now:
             return  # a release writes the count that its process remembers, and release_only_own tells if that is the holder
@@ -110,4 +112,11 @@ class Elections(Rule):
 def election_in(version: Version) -> LeaseSpec | None:
     """The spec of a Lease for which processes compete. Others, such as those of nodes, only tell that their holder is alive."""
     lease = version.object
-    return lease.spec if isinstance(lease, Lease) and lease.spec.lease_transitions is not None else None
+    if not isinstance(lease, Lease):
+        return None
+    if lease.spec.lease_transitions is not None:
+        return lease.spec
+    # An API server names its Lease after itself, and overwrites the holder as soon as it has restarted.
+    namespace, _, name = version.life.name.partition("/")
+    is_heartbeat = namespace == NODE_LEASES or (lease.spec.holder_identity or "").partition("_")[0] == name
+    return None if is_heartbeat or not lease.spec.lease_duration_seconds else lease.spec

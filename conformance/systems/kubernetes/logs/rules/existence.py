@@ -13,6 +13,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
 
 KEPT = "acknowledged_write_is_kept"
+_UNPLACED = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)
+"""Their precondition held at some time during the request."""
 
 
 class Absences(Rule):
@@ -56,11 +58,11 @@ class Existence(Absences):
 
     def responded(self, outcome: Outcome, window: Window) -> None:
         result = outcome.result
-        if result in (facts.ACCEPTED, facts.DELETING) and outcome.request.expected:
+        if outcome.request.expected and result in _UNPLACED and (result, outcome.request.verb) != (facts.REMOVED, "delete"):
             self._check_precondition(outcome, window)
         if result == facts.DELETING:
             self._note_deleting(outcome, window)
-        if result in (facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
+        if result in (facts.FOUND, facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
             versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
             own = [each for each in versions if "" in (outcome.uid, each.life.uid) or each.life.uid == outcome.uid]
             if result == facts.NOT_FOUND:
@@ -126,7 +128,7 @@ class Existence(Absences):
             self.note_absence(last, Absence(KEPT, reason, lines, window.last, request, partial(self.clocks.confirms, window)))
 
     def _check_effect(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
-        """The history has all versions of the object in the time of an accepted write."""
+        """The history has all versions of the object in the time of an accepted request."""
         request = outcome.request
         self.checked(KEPT)
         property_, problem = KEPT, ""
@@ -159,9 +161,10 @@ class Existence(Absences):
         own = [each for each in own if each.life.uid == outcome.uid] if outcome.uid else own
         if not own or any(each.life is not own[0].life for each in own):
             return
-        # All versions of the object precede its removal, so the request must have sent the last one.
+        # All versions of the object precede its removal, so a deletion must have sent the last one. An update that removes
+        # the last finalizer deletes in a second step, without that precondition (k8s.io/apiserver, deleteDuringUpdate).
         states = [each for each in own if each.exists and (each.at == request.expected or not is_first_step_of_deletion(each))]
-        if request.expected and states:
+        if request.expected and states and request.verb == "delete":
             self.checked("cas_no_lost_update")
             if (had := states[-1].at) > request.expected:
                 reason = (

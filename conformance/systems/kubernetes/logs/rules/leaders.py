@@ -143,7 +143,8 @@ class Leaders(Candidates):
                 return None
             # The actor may have held the Lease in versions that no log has.
             later = next_ and election_in(next_)
-            if next_ and not next_.is_direct and not (later and later.lease_transitions == spec.lease_transitions):
+            is_same_tenure = later and later.lease_transitions == spec.lease_transitions is not None
+            if next_ and not next_.is_direct and not is_same_tenure:
                 return None
             if next_ is None or (last is not None and next_.at > last):
                 break

@@ -8,20 +8,38 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing, Request, Scope
+from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing, Page, Request, Scope
 from kubeproof.conformance.systems.kubernetes.logs.history import Absence, Version
-from kubeproof.conformance.systems.kubernetes.logs.properties import always
+from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED, always
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Absences
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 from kubeproof.conformance.systems.kubernetes.logs.selectors import matches
 
 ID = "list_consistent"
 
 
+class _Cut(NamedTuple):
+    """Where a list was cut into pages. `last` is the name up to which they have all items, if that is known."""
+
+    at: int
+    place: int
+    page: Page
+    last: str | None
+
+
 class Lists(Absences):
+    """Pages come in the order of their versions, and then of their times."""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._cuts: dict[tuple[str, Scope, str], _Cut] = {}
+        """By token, the page that has returned it, or else one that has sent it."""
+
     def listed(self, listing: Listing) -> None:
         at = listing.at
         if namespace := self.history.coverage.namespaces.get(listing.stream):
@@ -34,20 +52,70 @@ class Lists(Absences):
             self.agenda.after(listing.request, partial(self._check_time, listing.resource, listing.request))
         if listing.items is not None:
             self._check_items(listing, listing.items)
-            self._check_missing(listing, {name for name, _ in listing.items})
-            if listing.scope == Scope():
-                self.history.note_list(listing.resource, at)
-        elif listing.count is not None and self.history.knows_all(listing.resource, at, at):
-            selected = [
-                _is_selected(each, listing.scope) for each in self.history.live(listing.resource, listing.scope.namespace)
-            ]
+            names = {name for name, _ in listing.items}
+            if listing.page is not None:
+                self._check_page(listing, listing.page, names)
+            else:
+                self._check_missing(listing, lambda name: name not in names)
+                if listing.scope == Scope():
+                    self.history.note_list(listing.resource, at)
+        elif listing.count is not None:
+            self._check_count(listing, listing.count, "", "items")
+
+    def _check_page(self, listing: Listing, page: Page, names: set[str]) -> None:
+        """A page has the names after those of the previous page, up to its own last one. With selectors it may be empty."""
+        after = self._join(listing, page, names) if page.token else ""
+        last = max(names, default=after)
+        if page.next_token:
+            self._note_cut(listing, page.next_token, _Cut(listing.at, listing.place, page, last))
+            if 0 < page.limit < len(names):  # a server may ignore the limit, but then returns everything
+                self._report(listing, f"has {len(names)} items in a page with the limit {page.limit}")
+        elif page.remaining:
+            self._report(listing, f"has {page.remaining} remaining items, but no token to continue")
+        if last is None:
+            return
+        if page.remaining is not None:
+            self._check_count(listing, page.remaining, last, "remaining items")
+        first = min(names) if after is None else after
+        self._check_missing(listing, lambda name: name not in names and name > first and (name < last or not page.next_token))
+
+    def _join(self, listing: Listing, page: Page, names: set[str]) -> str | None:
+        """Compare a page with the one that has returned its token. Returns the last name of that one, if it is known."""
+        cut = self._cuts.get((listing.resource, listing.scope, page.token))
+        if cut is None or cut.page.next_token != page.token:
+            self._note_cut(listing, page.token, _Cut(listing.at, listing.place, page, None))
+            return None
+        self.checked(ID)
+        problem, promised, rest = "", cut.page.remaining, page.remaining if page.next_token else 0
+        if cut.at != listing.at:
+            problem = f"continues one at resourceVersion {cut.at}"
+        elif cut.last and names and min(names) <= cut.last:
+            problem = f"has {min(names)} in the page after one that ends with {cut.last}"
+        elif promised is not None and rest is not None and promised != len(names) + rest:
+            problem = f"has {len(names) + rest} items after a page that announces {promised}"
+        if problem:
+            self._report(listing, problem, (cut.place, "the previous page"))
+        return None if problem else cut.last
+
+    def _note_cut(self, listing: Listing, token: str, cut: _Cut) -> None:
+        other = self._cuts.pop((listing.resource, listing.scope, token), None)
+        if other is not None and other.page.token == token == cut.page.next_token and other.at != cut.at:
+            self._report(listing, f"is continued at resourceVersion {other.at}", (other.place, "the next page"))
+        self._cuts[listing.resource, listing.scope, token] = cut
+        if len(self._cuts) > SUSPECTED:
+            del self._cuts[next(iter(self._cuts))]
+
+    def _check_count(self, listing: Listing, count: int, after: str, what: str) -> None:
+        """Compare a number with that of the objects after a name."""
+        history, at = self.history, listing.at
+        later = [each for each in history.live(listing.resource, listing.scope.namespace) if each.life.name > after]
+        least = sum(bool(_is_selected(each, listing.scope)) and history.lasted(each, at) for each in later)
+        most = None
+        if history.knows_all(listing.resource, at, at):
             self.checked(ID)
-            if not selected.count(True) <= listing.count <= len(selected) - selected.count(False):
-                self._report(
-                    listing,
-                    f"has {listing.count} items, but {selected.count(True)} such objects exist",
-                    self.history.has_lost_nothing,
-                )
+            most = sum(_is_selected(each, listing.scope) is not False for each in later)
+        if count < least or (most is not None and count > most):
+            self._report(listing, f"has {count} {what}, but {least} such objects exist", is_certain=history.has_lost_nothing)
 
     def _check_items(self, listing: Listing, items: list[tuple[str, int]]) -> None:
         scope, latest = listing.scope, self.history.latest[listing.resource]
@@ -65,11 +133,11 @@ class Lists(Absences):
             elif version is not None and (version.write or version.streams):
                 self.checked(ID)
 
-    def _check_missing(self, listing: Listing, names: set[str]) -> None:
+    def _check_missing(self, listing: Listing, is_omitted: Callable[[str], bool]) -> None:
         scope = listing.scope
         for version in self.history.live(listing.resource, scope.namespace):
             name = version.life.name
-            if name in names or not scope.first <= name <= (scope.last or name) or not _is_selected(version, scope):
+            if not is_omitted(name) or not _is_selected(version, scope):
                 continue
             self.checked(ID)
             reason = f"the list of {listing.resource} at resourceVersion {listing.at} lacks {name}"
@@ -103,10 +171,11 @@ class Lists(Absences):
                 is_certain=partial(self.clocks.confirms, window._replace(after=None)),
             )
 
-    def _report(self, listing: Listing, problem: str, is_certain: Callable[[], bool] = always) -> None:
+    def _report(self, listing: Listing, problem: str, *lines: tuple[int, str], is_certain: Callable[[], bool] = always) -> None:
         self.violated(
             ID,
             f"the list of {listing.resource} at resourceVersion {listing.at} {problem}",
+            *lines,
             (listing.place, "the list"),
             is_certain=is_certain,
         )

@@ -7,7 +7,7 @@ from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
-from kubeproof.conformance.systems.kubernetes.logs.content import has_effect_of
+from kubeproof.conformance.systems.kubernetes.logs.effects import has_effect_of
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import Pod, described

@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
-from kubeproof.conformance.systems.kubernetes.logs.content import Difference, difference
-from kubeproof.conformance.systems.kubernetes.logs.facts import Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.content import Difference, compare
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, described
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, property_of
+from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.rules.definitions import (
+    DEFINITIONS,
+    explains,
+    find_definition,
+    values_to_explain,
+)
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared, property_of
 
 CHANGES = {
     facts.ADDED: "its creation",
@@ -27,20 +34,58 @@ SOURCES = {
 
 
 class Revisions(Rule):
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._doubts: dict[str, tuple[Sighting, Sighting, Difference]] = {}
+        """One of each difference in custom objects. A later version of their definition may explain it."""
+        self._unlogged: set[str] = set()
+        """The definitions that were written without a body in the log."""
+
     def sighted_again(self, version: Version, sighting: Sighting) -> None:
         self.checked("revision_unique")
         if sighting.source == facts.WRITE and self._is_written_twice(version, sighting):
             return
         if not version.change & sighting.change:
-            self._report(version.typed, sighting, Difference("the change", CHANGES[version.change], CHANGES[sighting.change]))
+            self._report(version.typed, sighting, "the change", CHANGES[version.change], CHANGES[sighting.change])
         first = version.fullest
         if first.content and sighting.content and first.content != sighting.content:
-            if found := difference(first.content, first.form, sighting.content, sighting.form):
-                self._report(first, sighting, found)
+            self._compare(first, sighting)
         elif "" != version.life.uid != sighting.uid != "":
-            self._report(
-                first if first.uid else version.first, sighting, Difference("metadata.uid", version.life.uid, sighting.uid)
-            )
+            self._report(first if first.uid else version.first, sighting, "metadata.uid", version.life.uid, sighting.uid)
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        if outcome.resource == DEFINITIONS and outcome.result in (facts.ACCEPTED, facts.UNKNOWN):
+            self._unlogged.add(outcome.name)
+
+    def _compare(self, first: Sighting, second: Sighting) -> None:
+        for found in compare(first.content, first.form, second.content, second.form):
+            if not (find_definition(first) and (values := values_to_explain(first, found))):
+                self._report(first, second, *found.texts)
+                return
+            if len(self._doubts) < SUSPECTED:
+                self._doubts.setdefault(repr((first.resource, found.path, values)), (first, second, found))
+            else:
+                self._cannot_tell(first, second, found)
+
+    def _decide(self, first: Sighting, second: Sighting, found: Difference) -> None:
+        """It is a violation only if the logs have every version of the definition since that of the object."""
+        history, name = self.history, find_definition(first)
+        known = history.versions(DEFINITIONS, name, 0)
+        whole = [each.fullest.content for each in known if each.is_whole]
+        if any(explains(each, found.path, value) for each in whole for value in values_to_explain(first, found)):
+            return
+        versions, are_all = history.during(DEFINITIONS, name, first.at, history.revision)
+        if are_all and versions and history.revision > first.at and len(whole) == len(known) and name not in self._unlogged:
+            self._report(first, second, *found.texts)
+        else:
+            self._cannot_tell(first, second, found)
+
+    def _cannot_tell(self, first: Sighting, second: Sighting, found: Difference) -> None:
+        self.findings.obstacles.setdefault(
+            property_of(first, second),
+            f"{found.field} of {described(first.resource, first.name)} differs at resourceVersion {first.at}, as after a change "
+            "of its CustomResourceDefinition: record a watch of the definitions, or log them with bodies",
+        )
 
     def shared(self, version: Version, sighting: Sighting) -> None:
         first, other = version.first, described(sighting.resource, sighting.name)
@@ -65,6 +110,8 @@ class Revisions(Rule):
             )
 
     def end(self) -> None:
+        for doubt in self._doubts.values():
+            self._decide(*doubt)
         if self.history.count > 1:
             self.checked("revision_unique")
         for clock in self.clocks.all:
@@ -73,13 +120,13 @@ class Revisions(Rule):
         if sum(clock.count for clock in self.clocks.all) > 1:
             self.checked("revision_not_reused")
 
-    def _report(self, first: Sighting, second: Sighting, found: Difference) -> None:
+    def _report(self, first: Sighting, second: Sighting, field: str, one: str, other: str) -> None:
         what = f"{described(second.resource, second.name)} at resourceVersion {second.at}"
         self.violated(
-            "bind_once" if found.field == "spec.nodeName" else property_of(first, second),
-            f"{what}: {found.field} is {found.first} in {SOURCES[first.source]}, but {found.second} in {SOURCES[second.source]}",
-            (first.place, f"{found.field} is {found.first}"),
-            (second.place, f"{found.field} is {found.second}"),
+            "bind_once" if field == "spec.nodeName" else property_of(first, second),
+            f"{what}: {field} is {one} in {SOURCES[first.source]}, but {other} in {SOURCES[second.source]}",
+            (first.place, f"{field} is {one}"),
+            (second.place, f"{field} is {other}"),
         )
 
     def _is_written_twice(self, version: Version, sighting: Sighting) -> bool:

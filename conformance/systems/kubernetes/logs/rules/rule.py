@@ -51,6 +51,7 @@ class Rule:
     - `streamed(stream, type, event)`: each event of a watch, in the order of that watch.
     - `renewed(renewals)`: the updates of Leases by electors, before all that follows.
     - `sighted_again(version, sighting)`: a further line with a version. `shared(version, sighting)`: one of another object.
+    - `compared(sighting, request)`: a response that was compared with its request, or that is a Scale.
     - `overtaken(request, later)`: a response with a version that is not below that of a write which began after it.
     - `changed(version, known)`: each version, in ascending order, with the last one of that object that has content.
     - `retired(life)`: an object that may be gone.

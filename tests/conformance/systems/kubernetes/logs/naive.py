@@ -380,6 +380,20 @@ def metadata_never_goes_back(logs):
     return any(one["uid"] == other["uid"] and one["generation"] > other["generation"] for one, other in combinations(objects, 2))
 
 
+def write_takes_effect(logs):
+    accepted = [line for line in logs.audit if line["responseStatus"]["code"] < 300 and "spec" in line["requestObject"]]
+    return any(line["requestObject"]["spec"] != line["responseObject"]["spec"] for line in accepted)
+
+
+def generation_counts_changes(logs):
+    pods = [line["responseObject"] for line in requests(logs, "create", "pods") + requests(logs, "update", "pods")]
+    return any(
+        all(one["metadata"][key] == other["metadata"][key] for key in ("uid", "generation"))
+        and one["spec"]["containers"] != other["spec"]["containers"]
+        for one, other in combinations([each for each in pods if "spec" in each], 2)
+    )
+
+
 def lease_transitions_counted(logs):
     for before, after in elections(logs):
         was, now = before.spec["holderIdentity"], after.spec["holderIdentity"]
@@ -489,6 +503,8 @@ ORACLES: dict[str, Callable[[Logs], bool]] = {
     "cas_no_lost_update": cas_no_lost_update,
     "watch_unique": in_streams(_repeats),
     "watch_bookmark": watch_bookmark,
+    "write_takes_effect": write_takes_effect,
+    "generation_counts_changes": generation_counts_changes,
     "watch_makes_progress": watch_makes_progress,
     "watch_resumable": _is_new(lambda before, change: change.version <= versions(before, "WATCH")[-1]),
     "watch_ordered": _is_new(lambda before, change: change.version < max(versions(before, *CHANGED), default=0)),

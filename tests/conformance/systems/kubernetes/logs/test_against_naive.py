@@ -179,7 +179,20 @@ def watch_falls_silent(logs, source):
     logs.close()
 
 
-LAST = generation_falls, transition_is_miscounted, forbidden_create_is_stored, versions_are_swapped, watch_falls_silent
+def write_is_altered(logs, source):
+    logs.write("admin", "services", "other/altered", spec={"ports": [80]})
+    logs.audit[-1]["requestObject"]["spec"]["ports"] = [source.choice([80, 81])]
+
+
+def generation_stays(logs, source):
+    for cpu in ("100m", source.choice(["100m", "200m"])):
+        logs.write("admin", "pods", "other/resized", spec=pod_spec(cpu), metadata={"generation": 1})
+
+
+LAST = (
+    *(generation_falls, transition_is_miscounted, forbidden_create_is_stored, versions_are_swapped),
+    *(watch_falls_silent, write_is_altered, generation_stays),
+)
 """Damage at the end of a run, which leaves the earlier history as it is."""
 DAMAGE = drop_event, repeat_event, move_event, change_request, read_old_version, reuse_version
 

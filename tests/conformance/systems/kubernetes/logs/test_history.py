@@ -409,6 +409,30 @@ def test_a_second_pod_on_a_node(meanwhile, property_):
     assert violated(move_on(logs)) == property_
 
 
+@pytest.mark.parametrize(("allocatable", "verdict"), [({}, "violated"), ({"example.com/gpu": "1"}, "holds")])
+def test_a_node_has_none_of_what_it_does_not_list(allocatable, verdict):
+    logs = with_pods("n/a", spec={"containers": [{"resources": {"requests": {"example.com/gpu": "1", "memory": "0"}}}]})
+    logs.write("kubelet", "nodes", "/x", status={"allocatable": {"cpu": "1"}})
+    logs.write("kubelet", "nodes", "/x", status={"allocatable": {"cpu": "1"} | allocatable})
+    elsewhere(logs)
+    logs.bind("scheduler", "n/a", "x")
+    logs.write("kubelet", "pods", "n/a", spec=logs.objects["pods", "n/a"]["spec"])
+    assert result_of(move_on(logs)).properties["bind_within_capacity"] == verdict
+    assert "recorded watch of nodes" in result_of(logs, AUDIT).not_judged["bind_within_capacity"]
+
+
+@pytest.mark.parametrize(
+    ("holders", "seconds", "is_stolen"), [("a b", 60, True), ("a b", 5, False), ("a a", 60, False), ("l_1 l_2", 60, False)]
+)
+def test_a_lease_without_transitions(holders, seconds, is_stolen):
+    """An API server names itself after its Lease, and takes it again as soon as it has restarted."""
+    logs = Logs()
+    for holder in holders.split():
+        spec = {"holderIdentity": holder, "leaseDurationSeconds": seconds, "renewTime": time(logs.now + 10)}
+        logs.write(holder, "leases", "kube-system/l", spec=spec)
+    assert violated(logs) == ("lease_takeover_after_expiry" if is_stolen else None)
+
+
 # ---- processes
 
 MANAGER, CONTROLLER = "system:kube-controller-manager", "system:serviceaccount:kube-system:replicaset-controller"

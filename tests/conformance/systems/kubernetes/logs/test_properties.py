@@ -193,6 +193,16 @@ def watch_makes_progress(logs):
     logs.close()
 
 
+def write_takes_effect(logs):
+    logs.touch("admin", "services", "team/web")
+    logs.audit[-1]["requestObject"] = {"spec": {"ports": [443]}}
+
+
+def generation_counts_changes(logs):
+    spec = logs.objects["pods", "team/b"]["spec"] | pod_spec("300m")
+    logs.write("admin", "pods", "team/b", spec=spec, metadata={"generation": 1})
+
+
 BUGS: dict[str, Callable[[Logs], None]] = {
     bug.__name__: bug
     for bug in (
@@ -223,6 +233,8 @@ BUGS: dict[str, Callable[[Logs], None]] = {
         rejection_is_justified,
         rejected_write_has_no_effect,
         watch_makes_progress,
+        write_takes_effect,
+        generation_counts_changes,
     )
 }
 

@@ -1,0 +1,65 @@
+"""What a CustomResourceDefinition explains of the differences between two sightings of one version of its object.
+
+A server applies the current defaults and prunes unknown fields whenever it reads a custom object, at the old resourceVersion.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.content import Difference, Path
+from kubeproof.conformance.systems.kubernetes.logs.facts import Sighting
+
+DEFINITIONS = "customresourcedefinitions"
+_BUILT_IN = re.compile(
+    r"[^.]*|(admissionregistration|apiextensions|apiregistration|certificates|coordination|discovery|events|networking|node"
+    r"|(flowcontrol|internal)\.apiserver|rbac\.authorization|resource|scheduling|storage|storagemigration)\.k8s\.io"
+)
+
+
+def find_definition(sighting: Sighting) -> str:
+    """The name of the definition of a custom object, or ""."""
+    plural, _, group = sighting.resource.partition(".")
+    group = group or sighting.form.rpartition("/")[0]
+    return "" if _BUILT_IN.fullmatch(group) else f"/{plural}.{group}"
+
+
+def values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
+    """The values of which one must come from a schema, as a default or as None by pruning. Empty if none can."""
+    has_both = difference.first is not None and difference.second is not None
+    is_stored = first.source == facts.WRITE or (has_both and first.change in (facts.ADDED, facts.MODIFIED))
+    if difference.path[0] == "metadata" or (is_stored and has_both):
+        return []
+    return [difference.second] if is_stored else [difference.first, difference.second]
+
+
+def explains(definition: bytes, path: Path, value: Any) -> bool:
+    """Whether a server with this definition may return a value that is not stored."""
+    versions = _child(_child(msgspec.json.decode(definition), "spec"), "versions")
+    for version in versions if isinstance(versions, list) else ():
+        schema = _child(_child(version, "schema"), "openAPIV3Schema")
+        for key in path:
+            if isinstance(_child(schema, "default"), dict | list) and value is not None:
+                return True  # the value is a part of this default
+            if schema is not None:
+                schema = _field_of(schema, key)
+        default = _child(schema, "default")
+        if schema is None if value is None else default == value or isinstance(default, dict | list):
+            return True
+    return False
+
+
+def _field_of(schema: Any, key: str | int) -> Any:
+    """The schema of a field; None if it is pruned."""
+    unknown = schema if _child(schema, "x-kubernetes-preserve-unknown-fields") else None
+    if isinstance(key, int):
+        return _child(schema, "items") or unknown
+    return _child(_child(schema, "properties"), key) or _child(schema, "additionalProperties") or unknown
+
+
+def _child(value: Any, key: str) -> Any:
+    return value.get(key) if isinstance(value, dict) else None

@@ -1,0 +1,125 @@
+"""An accepted write is in the version that it returns, and the generation counts the changes of the spec."""
+
+from __future__ import annotations
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.content import Difference, compare, differences
+from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_stored
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import Fields, Metadata
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+EFFECT, GENERATION = "write_takes_effect", "generation_counts_changes"
+POLICIES = "mutatingadmissionpolicies"
+WORKLOADS = frozenset({"deployments", "replicasets", "statefulsets", "replicationcontrollers"})
+COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}
+"""Other built-in resources may keep whatever generation a client has sent."""
+
+
+class _Specified(Fields, frozen=True):
+    spec: Raw = Raw(b"null")
+
+
+_specified = msgspec.json.Decoder(_Specified).decode
+
+
+class Effects(Rule):
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self._pending: list[tuple[Sighting, Request]] = []
+        """The responses of the current revision that need the whole version, or the previous one."""
+        self._has_compared = self._has_policies = False
+
+    def compared(self, sighting: Sighting, request: Request) -> None:
+        self._has_compared = True
+        if sighting.loss or request.replicas is not None:
+            self._pending.append((sighting, request))
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        while self._pending:
+            self._check_response(version, known, *self._pending.pop())
+        if known is not None and known.object is not None and version.object is not None and known.object.metadata.generation:
+            self._check_generation(version, known, known.object.metadata, version.object.metadata)
+
+    def responded(self, outcome: Outcome, window: Window) -> None:
+        """At the level Request, one of the versions in the time of a write must have its effect."""
+        if outcome.resource == POLICIES and outcome.result == facts.ACCEPTED:
+            self._has_policies = True
+        if not outcome.sent or outcome.result != facts.ACCEPTED:
+            return
+        request = outcome.request
+        versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
+        if are_all and versions and all(each.exists and each.is_whole for each in versions):
+            self.checked(EFFECT)
+            losses = [find_loss(outcome.sent, each.fullest.content, outcome.resource, request.subresource) for each in versions]
+            if all(losses) and losses[-1] and self.clocks.confirms(window):
+                self._report(versions[-1], request, *losses[-1].texts)
+
+    def end(self) -> None:
+        if self._has_compared and self.history.count > 1:  # a single line is no history, and must not hold
+            self.checked(EFFECT)
+
+    def _check_response(self, version: Version, known: Version | None, sighting: Sighting, request: Request) -> None:
+        if sighting.loss:
+            # Servers complete and correct a status, so only a value that stays as it was proves a patch of it lost.
+            is_status = (request.verb, request.subresource) == ("patch", "status") and version.write is request
+            if not is_status or (known is not None and not _has_changed(known, version, sighting.loss[0])):
+                self._report(version, request, *sighting.loss)
+        elif version.object is not None and version.life.resource in WORKLOADS:
+            replicas = (msgspec.json.decode(version.fullest.content).get("spec") or {}).get("replicas")
+            if replicas not in (None, request.replicas):
+                self._report(version, request, "spec.replicas", str(request.replicas), str(replicas))
+
+    def _report(self, version: Version, request: Request, field: str, sent: str, stored: str) -> None:
+        """Unlike webhooks, policies leave no annotation in the audit event."""
+        self.findings.suspected(
+            EFFECT,
+            f"the {request.verb} of {version.what} succeeds with {sent} in {field}, but the object has {stored}",
+            (version.place, f"{field} is {stored} at resourceVersion {version.at}"),
+            (request.place, f"the {request.verb} has {sent}"),
+            is_proven=lambda: not self._has_policies and not self.history.latest.get(POLICIES),
+            lacks="record of what MutatingAdmissionPolicies have changed",
+        )
+
+    def _check_generation(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:
+        resource = version.life.resource
+        if (resource not in COUNTED and "." not in resource) or version.fullest.form != known.fullest.form:
+            return
+        self.checked(GENERATION)
+        is_status = version.write is not None and version.write.is_new and version.write.subresource == "status"
+        if new.generation == old.generation and (change := _find_change(known, version)):
+            field, was, now = change.texts
+            problem = f"stays {old.generation}, although {field} changes from {was} to {now}"
+        elif new.generation > old.generation + (not is_status) and known is version.before and version.is_direct:
+            problem = f"goes from {old.generation} to {new.generation} in one change{' of the status' if is_status else ''}"
+        else:
+            return
+        self.violated(
+            GENERATION,
+            f"the generation of {version.what} {problem}",
+            (known.place, f"resourceVersion {known.at}"),
+            (version.place, f"resourceVersion {version.at}"),
+            is_certain=self.history.has_lost_nothing,
+        )
+
+
+def _has_changed(old: Version, new: Version, field: str) -> bool:
+    changes = compare(old.fullest.content, old.fullest.form, new.fullest.content, new.fullest.form)
+    return any(each.field.startswith(field) for each in changes)
+
+
+def _find_change(old: Version, new: Version) -> Difference | None:
+    """A change of the spec. A field that comes or goes may be a new default, pruned, or the node of a binding."""
+    spec = _specified(new.fullest.content).spec
+    if old.fullest.content.find(b'"spec":%b' % spec) >= 0:
+        return None
+    specs = map(msgspec.json.decode, (_specified(old.fullest.content).spec, spec))
+    for change in differences(("spec",), *specs):
+        if (change.first not in (None, "") and change.second is not None) or is_stored(new.life.resource, change):
+            return change
+    return None
