@@ -134,6 +134,13 @@ def is_sidecar(container: Object) -> bool:
     return container.get("restartPolicy") == "Always"
 
 
+def template_of(workload: Object) -> tuple[object, ...]:
+    """Return what tells the pod templates of workloads apart. The hash that a Deployment adds does not."""
+    template = at(workload, "spec", "template")
+    own_labels = {key: value for key, value in labels(template).items() if key != "pod-template-hash"}
+    return own_labels, at(template, "metadata", "annotations") or {}, at(template, "spec")
+
+
 def claims(pod: Object) -> list[str]:
     """Return the names of the claims that a pod uses."""
     volumes = items(pod, "spec", "volumes")

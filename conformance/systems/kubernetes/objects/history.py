@@ -7,12 +7,12 @@ Where a controller must read from the API server first, they accept only the `fr
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from math import inf
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, chain_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
@@ -117,6 +117,39 @@ class History:
         self.store.require_object(kind, key)
         values = [version.write.new for version in self._cached(self.store.latest[kind][key])]
         return [value for value in reversed(values) if value and uid(value) == its_uid]
+
+    def reconciled(self, kind: str, its_uid: str) -> list[Object]:
+        """Return the versions of a workload on which its controller may act, or none if these may be forgotten.
+
+        A pass that creates or deletes hundreds of pods outlasts any lag. It ends with a write of observedGeneration.
+        """
+        if len(self._versions) < self.count:
+            generation = at(self.oldest.with_uid(kind, its_uid), "metadata", "generation") or 0
+            if (at(self.before.with_uid(kind, its_uid), "status", "observedGeneration") or 0) < generation:
+                return []
+        return self.versions(kind, its_uid)
+
+    def count_dependents(self, kind: str, owner: str) -> int:
+        """Return an upper bound for the number of an owner's dependents in any state, without reading them."""
+        self.store.require(kind, OF, owner)
+        return len(self.store.index.get((kind, OF, owner), ()))
+
+    def recent_controlled(
+        self, kind: str, owner: str, is_observed: Callable[[Write], bool] | None = None
+    ) -> Iterator[list[Object]]:
+        """Yield the objects that an owner controls in each state that a cache may have had before the latest write, the latest
+        first. No such state lacks a write that `is_observed`."""
+        values = {uid(value): value for value in self.before.controlled(kind, owner)}
+        yield [*values.values()]
+        for write in reversed(self.recent_writes(kind, owner)):
+            if write is self._versions[-1].write:
+                continue
+            if is_observed and is_observed(write):
+                return
+            values.pop(uid(write.value), None)
+            if write.old and controller(write.old) == owner:
+                values[uid(write.old)] = write.old
+            yield [*values.values()]
 
     def controlled_versions(self, kind: str, owner: str) -> list[Object]:
         """Return each version that a cache may have of the objects that an owner controls."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
@@ -47,6 +47,23 @@ Finding = Violation | bool | None
 def expect(is_so: object, expected: str, got: object, about: Object | None = None) -> Finding:
     """Return that a rule is kept if something is so, and otherwise its violation."""
     return True if is_so else Violation(expected, got, about)
+
+
+def any_of(findings: Iterable[Finding]) -> Finding:
+    """Return that a rule is kept if it is in one of several possible cases, and otherwise the first violation."""
+    first = None
+    for finding in findings:
+        if finding:
+            return True
+        if first is None:
+            first = finding
+    return first
+
+
+def each_of(findings: Iterable[Finding]) -> Finding:
+    """Return the first violation among the findings about several objects, or else whether the rule applies to one."""
+    applied = [finding for finding in findings if finding is not None]
+    return min(applied, key=bool, default=None)
 
 
 class Rule(NamedTuple):
