@@ -1,74 +1,131 @@
-"""Rules about ReplicaSets and Deployments."""
+"""Rules about ReplicaSets, ReplicationControllers and Deployments (pkg/controller/replicaset and deployment)."""
 
 from __future__ import annotations
+
+from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
     controller,
+    has,
     has_ended,
-    image,
     is_active,
     is_available,
     is_deleted,
     is_healthy,
     labels,
-    owners,
+    name,
     pods_of,
     selects,
+    template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
 
 SETS = {"replicaset-controller": "replicasets", "replication-controller": "replicationcontrollers"}
 """The kind that each controller reconciles."""
+DEPLOYER = "deployment-controller"
+SET_PAGE, PAGE = "concepts/workloads/controllers/replicaset/", "concepts/workloads/controllers/deployment/"
+on_replicas = partial(on, "pods", by=SETS, reads="replicasets", source=SET_PAGE + "#how-a-replicaset-works")
+on_rollout = partial(on, "replicasets", by=DEPLOYER, when=(CREATES, UPDATES), reads="deployments")
 
 
-def _wanted(write: Write, history: History) -> list[int]:
-    return [found["spec"]["replicas"] for found in history.versions(SETS[write.actor], controller(write.value))]
+def size(workload: Object | None) -> int:
+    """Return the replicas of a workload. One that is absent has none."""
+    return at(workload, "spec", "replicas") or 0
 
 
-@on("pods")
+def reported(workload: Object | None, count: str = "availableReplicas") -> int:
+    """Return a number in the status of a workload."""
+    return at(workload, "status", count) or 0
+
+
+def own_deletions(write: Write, history: History) -> dict[str, Object | None]:
+    """Return by UID what the actor of a write has recently and knowingly deleted before it, of the same kind and owner."""
+    writes = [other for other in history.recent_writes(write.kind, controller(write.value)) if other is not write]
+    return {uid(own.value): own.new for own in writes if own.actor == write.actor and own.deletes and own.is_acknowledged}
+
+
+@on_replicas(when=CREATES)
 def replicas_not_exceeded(write: Write, history: History) -> Finding:
-    """A ReplicaSet creates a pod only if it has fewer than its replicas."""
-    if write.actor not in SETS or not write.creates:
+    """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
+    owner = controller(write.value)
+    if not (versions := history.reconciled(SETS[write.actor], owner)):
         return None
-    return sum(map(is_active, history.objects.controlled("pods", controller(write.value)))) <= max(_wanted(write, history))
+    most = max(0 if is_deleted(version) else size(version) for version in versions)
+    if history.count_dependents("pods", owner) <= most:
+        return True
+    active = sum(map(is_active, history.objects.controlled("pods", owner)))
+    if active > most:
+        # Expectations are counters, which a pod from another source or a creation without a response puts off.
+        additions = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
+        if not all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions):
+            return None
+    return expect(active <= most, f"at most {most} active pods", active, versions[-1])
 
 
-@on("pods")
+@on_replicas(when=DELETES)
 def only_surplus_is_deleted(write: Write, history: History) -> Finding:
-    """A ReplicaSet deletes only pods that it controls, and no more than it has too many."""
-    if write.actor not in SETS or not write.deletes:
+    """A ReplicaSet deletes only pods that it controls, and no more than it has too many. Otherwise too few pods serve."""
+    if not (owner := controller(write.value)):
+        is_stale = any(controller(state.with_uid("pods", uid(write.value))) for state in history.fresh("pods"))
+        return None if is_stale else Violation("a pod that it controls", "an orphan")
+    if not (versions := history.reconciled(SETS[write.actor], owner)):
         return None
-    owner, wanted = controller(write.value), _wanted(write, history)
-    observed = {uid(pod) for state in history.recent() for pod in state.controlled("pods", owner) if is_active(pod)}
-    deleted = {uid(other.value) for other in history.recent_writes("pods") if other.actor == write.actor and other.deletes}
-    return bool(wanted) and len(observed - deleted) >= min(wanted)
+    cached = {uid(pod) for pod in history.controlled_versions("pods", owner) if is_active(pod)}
+    staying, least = len(cached - {uid(write.value), *own_deletions(write, history)}), min(map(size, versions))
+    return expect(staying >= least, f"at least {least} active pods", staying, versions[-1])
 
 
-@converged()
-def replicas_are_reached(history: History) -> bool:
-    """Each ReplicaSet has as many active pods as replicas, and its status counts those that are ready."""
-    for found in (value for kind in SETS.values() for value in history.objects.all(kind) if not is_deleted(value)):
-        pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
-        if (len(pods), sum(map(is_healthy, pods))) != (found["spec"]["replicas"], found["status"].get("readyReplicas", 0)):
-            return False
-    return True
-
-
-@on("pods")
+@on_replicas(when=UPDATES, source=SET_PAGE + "#non-template-pod-acquisitions")
 def only_orphans_are_adopted(write: Write, history: History) -> Finding:
-    """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches."""
-    if write.actor not in SETS or write.old is None or controller(write.new) in ("", controller(write.old)):
+    """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches. Otherwise
+    it takes the pods of other workloads, or they are deleted with it."""
+    kind, owner = SETS[write.actor], controller(write.new)
+    if owner in ("", controller(write.old)):
         return None
-    found = [state.with_uid(SETS[write.actor], controller(write.new)) for state in history.fresh()]
-    selectors = [owner["spec"]["selector"] for owner in found if owner and not is_deleted(owner)]
-    matches = any(selects(selector, labels(pod)) for selector in selectors for pod in history.versions("pods", uid(write.old)))
-    return matches and not controller(write.old) and sum(bool(owner.get("controller")) for owner in owners(write.new)) == 1
+    if controller(write.old):
+        return Violation("an orphan", f"a pod of {controller(write.old)}")
+    if all(is_deleted(state.with_uid(kind, owner)) for state in history.fresh(kind)):
+        return Violation("an owner that is not deleted", f"the deleted {owner}")
+    selectors = [version["spec"]["selector"] for version in history.versions(kind, owner)]
+    if kind != "replicasets":
+        selectors = [{"matchLabels": selector} for selector in selectors]
+    pods = history.versions("pods", uid(write.value))
+    matches = any(selects(selector, labels(pod)) for selector in selectors for pod in pods)
+    return expect(matches, f"labels that match {selectors[-1]}", labels(write.value))
+
+
+@on(*SETS.values(), by=SETS, when=UPDATES, reads="pods", source=PAGE + "#min-ready-seconds")
+def available_pods_are_counted(write: Write, history: History) -> Finding:
+    """A ReplicaSet reports a pod as available only if that has been ready for minReadySeconds. Otherwise a rollout deletes
+    old pods before the new ones serve."""
+    count, owner = reported(write.new), uid(write.value)
+    if count <= reported(write.old) or not (versions := history.reconciled(write.kind, owner)):
+        return None
+    version = min(versions, key=lambda version: version["spec"].get("minReadySeconds", 0))
+    pods = history.controlled_versions("pods", owner)
+    most = len({uid(pod) for pod in pods if is_available(pod, version, history.now + history.skew_s)})
+    return expect(count <= most, f"at most {most} availableReplicas", count)
+
+
+@converged("pods", *SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
+def replicas_are_reached(history: History) -> Finding:
+    """A ReplicaSet has as many active pods as replicas, unless it reports a failure, and its status counts those that are
+    ready. Otherwise a lost pod is never replaced."""
+
+    def check(found: Object) -> Finding:
+        pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
+        if len(pods) != size(found) and not has(found, "ReplicaFailure"):
+            return Violation(f"{size(found)} active pods", len(pods), found)
+        ready, count = sum(map(is_healthy, pods)), reported(found, "readyReplicas")
+        return expect(count == ready, f"{ready} readyReplicas", count, found)
+
+    return each_of(check(found) for kind in SETS.values() for found in history.objects.all(kind) if not is_deleted(found))
 
 
 # ---- Deployments
@@ -76,109 +133,187 @@ def only_orphans_are_adopted(write: Write, history: History) -> Finding:
 
 def limits(deployment: Object) -> tuple[int, int]:
     """Return how many pods a Deployment must keep available, and how many it may have."""
-    replicas, rolling = deployment["spec"]["replicas"], at(deployment, "spec", "strategy", "rollingUpdate")
-    if rolling is None:
+    replicas, rolling = size(deployment), at(deployment, "spec", "strategy", "rollingUpdate") or {}
+    if _recreates(deployment):
         return 0, replicas
-    surge = pods_of(rolling["maxSurge"], replicas, rounds_up=True)
-    unavailable = pods_of(rolling["maxUnavailable"], replicas, rounds_up=False)
+    surge = pods_of(rolling.get("maxSurge", "25%"), replicas, rounds_up=True)
+    unavailable = pods_of(rolling.get("maxUnavailable", "25%"), replicas, rounds_up=False)
     return replicas - (unavailable if unavailable or surge else 1), replicas + surge
 
 
-def size(replica_set: Object | None) -> int:
-    """Return the replicas of a ReplicaSet. One that is absent has none."""
-    return at(replica_set, "spec", "replicas") or 0
+def _recreates(deployment: Object) -> bool:
+    return bool(at(deployment, "spec", "strategy", "type") == "Recreate")
 
 
-def _pods(objects: Objects, deployment: str) -> list[Object]:
-    return [pod for found in objects.controlled("replicasets", deployment) for pod in objects.controlled("pods", uid(found))]
+def _noted(replica_set: Object | None, what: str) -> int:
+    """Return a number that the controller has noted on a ReplicaSet, or -1."""
+    text = at(replica_set, "metadata", "annotations", f"deployment.kubernetes.io/{what}") or ""
+    return int(text) if text.isdecimal() else -1
 
 
-def _deployment(pod: Object, history: History) -> str:
-    return controller(history.objects.with_uid("replicasets", controller(pod)))
+def _latest(deployment: Object, replica_sets: list[Object]) -> Object | None:
+    """Return the ReplicaSet of a Deployment's template. Of several it is the oldest."""
+    equal = [found for found in replica_sets if template_of(found) == template_of(deployment)]
+    return min(equal, key=lambda found: (at(found, "metadata", "creationTimestamp") or "", name(found)), default=None)
 
 
-@on("replicasets")
+def _pods(objects: Objects, replica_sets: list[Object]) -> list[Object]:
+    return [pod for found in replica_sets for pod in objects.controlled("pods", uid(found)) if not has_ended(pod)]
+
+
+def _deployments(write: Write, history: History) -> list[Object]:
+    """Return the versions of a Deployment for which a ReplicaSet may have been resized, the latest first."""
+    versions = history.reconciled("deployments", controller(write.value))[::-1]
+    return [version for version in versions if size(version) == _noted(write.new, "desired-replicas")] or versions
+
+
+def _caches(write: Write, history: History) -> list[list[Object]]:
+    """Return each state of a Deployment's ReplicaSets on which the write of one of them may be based."""
+
+    def is_observed(earlier: Write) -> bool:
+        # An update has the resourceVersion of the last status, and a revision is one more than the highest in the cache.
+        is_status = earlier.actor in SETS and uid(earlier.value) == uid(write.value)
+        return is_status or _noted(earlier.old, "revision") < _noted(write.new, "revision") - 1 <= _noted(earlier.new, "revision")
+
+    return [*history.recent_controlled("replicasets", controller(write.value), is_observed)]
+
+
+@on_rollout(source=PAGE + "#max-surge")
 def surge_is_kept(write: Write, history: History) -> Finding:
-    """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together."""
-    if write.actor != "deployment-controller" or size(write.new) <= size(write.old):
+    """A Deployment enlarges its ReplicaSets to at most replicas + maxSurge together. Otherwise a rollout takes more capacity
+    and quota than was planned."""
+    total = size(write.new)
+    if total <= size(write.old) or not (versions := _deployments(write, history)):
         return None
-    owner = controller(write.value)
-    most = max(limits(deployment)[1] for deployment in history.versions("deployments", owner))
-    return sum(map(size, history.objects.controlled("replicasets", owner))) <= most
+    # Proportional scaling resizes one ReplicaSet after the other, and may enlarge one before it shrinks the next.
+    if not size(write.old) or all(_noted(write.old, it) == _noted(write.new, it) for it in ("desired-replicas", "max-replicas")):
+        total += min(sum(size(other) for other in cache if uid(other) != uid(write.value)) for cache in _caches(write, history))
+    most = max(limits(version)[1] for version in versions)
+    return expect(total <= most, f"at most {most} replicas in all", total, versions[0])
 
 
-@on("pods")
-def enough_stay_available(write: Write, history: History) -> Finding:
-    """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available."""
-    if write.actor not in SETS or not write.deletes or not is_healthy(write.old):
-        return None
-    owner = _deployment(write.value, history)
-    versions = history.versions("deployments", owner)
-    least = min(limits(deployment)[0] for deployment in versions)
-    return sum(is_available(pod, versions[0], history.now) for pod in _pods(history.objects, owner)) >= least
-
-
-@on("replicasets")
+@on_rollout(when=UPDATES, source=PAGE + "#max-unavailable")
 def old_pods_go_when_spare(write: Write, history: History) -> Finding:
     """Unless it is scaled, a Deployment shrinks only ReplicaSets of old templates, and takes available pods from them only if
-    replicas - maxUnavailable others stay."""
-    if write.actor != "deployment-controller" or size(write.new) >= size(write.old):
+    replicas - maxUnavailable others stay. Otherwise a rollout interrupts the service."""
+    if size(write.new) >= size(write.old):
         return None
-    deployment, objects = history.versions("deployments", controller(write.value))[-1], history.objects
-    replica_sets = objects.controlled("replicasets", uid(deployment))
-    annotations = [found["metadata"]["annotations"] for found in history.oldest.all("replicasets") if size(found)]
-    if any(int(its["deployment.kubernetes.io/desired-replicas"]) != deployment["spec"]["replicas"] for its in annotations):
+    sizes = {uid(found): size(found) for found in history.objects.controlled("replicasets", controller(write.value))}
+
+    def check(deployment: Object, cache: list[Object]) -> Finding:
+        replicas, latest, active = size(deployment), _latest(deployment, cache), [*filter(size, cache)]
+        is_scaled = deployment["spec"].get("paused") or {_noted(found, "desired-replicas") for found in active} - {replicas, -1}
+        if is_scaled and len(active) > 1:
+            return True
+        if is_scaled or (latest and uid(latest) == uid(write.value)):
+            return expect(size(write.new) >= replicas, f"{replicas} replicas", size(write.new), deployment)
+        old = [found for found in active if found is not latest]
+        staying = reported(latest) + sum(min(reported(found), sizes.get(uid(found), size(found))) for found in old)
+        if any(reported(found) < size(found) for found in old):
+            # Busy with unavailable pods, Kubernetes misses that others are about to be deleted (cleanupUnhealthyReplicas).
+            staying += sum(max(0, reported(found) - size(found)) for found in old)
+        least = limits(deployment)[0]
+        is_spare = staying >= least or reported(write.old) <= size(write.new)
+        return expect(is_spare, f"at least {least} available replicas to stay", staying, deployment)
+
+    caches = _caches(write, history)
+    return any_of(check(version, cache) for version in _deployments(write, history) for cache in caches)
+
+
+@on_replicas(when=DELETES, needs=SCRIPT, source=PAGE + "#max-unavailable")
+def enough_stay_available(write: Write, history: History) -> Finding:
+    """A rolling update deletes a ready pod only if replicas - maxUnavailable others are available, as long as no pod fails
+    meanwhile. Otherwise a rollout interrupts the service."""
+    owner = controller(history.objects.with_uid("replicasets", controller(write.value)))
+    if not is_healthy(write.old) or not (versions := history.versions("deployments", owner)):
         return None
-
-    def available(replica_set: Object) -> int:
-        return sum(is_available(pod, replica_set, history.now) for pod in objects.controlled("pods", uid(replica_set)))
-
-    staying = sum(min(size(found), available(found)) for found in replica_sets)
-    is_old = image(write.value["spec"]["template"]) != image(deployment["spec"]["template"])
-    is_spare = available(write.value) <= size(write.new) or staying >= limits(deployment)[0]
-    return is_spare and (is_old or size(write.new) >= deployment["spec"]["replicas"])
+    pods = _pods(history.objects, history.objects.controlled("replicasets", owner))
+    available = sum(is_available(pod, versions[0], history.now) for pod in pods)
+    least = min(limits(version)[0] for version in versions)
+    return expect(available >= least, f"at least {least} available pods", available, versions[-1])
 
 
-@on("pods")
+@on_rollout(reads=("deployments", "pods"), source=PAGE + "#recreate-deployment")
 def recreated_after_the_end(write: Write, history: History) -> Finding:
-    """With the strategy Recreate, a pod is created only when all pods of other templates have terminated."""
-    others = [pod for pod in _pods(history.objects, _deployment(write.value, history)) if not has_ended(pod)]
-    return all(image(pod) == image(write.value) for pod in others) if write.creates else None
-
-
-@on("replicasets")
-def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
-    """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says."""
-    if write.actor != "deployment-controller" or not write.deletes:
+    """With the strategy Recreate, a ReplicaSet gets replicas only when all pods of other templates have terminated. Otherwise
+    two versions run concurrently."""
+    if size(write.old) or not size(write.new) or not (versions := _deployments(write, history)):
         return None
-    deployment = history.versions("deployments", controller(write.value))[-1]
-    has_enough = len(history.objects.controlled("replicasets", uid(deployment))) > deployment["spec"]["revisionHistoryLimit"]
-    return has_enough and not size(write.old) and not any(map(is_active, history.objects.controlled("pods", uid(write.value))))
+    # A paused Deployment is only scaled, which waits for no pod.
+    if not all(_recreates(version) and not version["spec"].get("paused") for version in versions):
+        return None
+    others = [found for found in history.objects.controlled("replicasets", uid(versions[0])) if uid(found) != uid(write.value)]
+    known = {uid(pod) for pod in _pods(history.oldest, others)}
+    running = [name(pod) for pod in _pods(history.objects, others) if is_deleted(pod) or uid(pod) in known]
+    return expect(not running, "no pod of another template", ", ".join(running), versions[0]) if others else None
 
 
-@on("replicasets")
+@on_rollout(when=DELETES, reads=("deployments", "pods"), source=PAGE + "#clean-up-policy")
+def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
+    """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says. Otherwise
+    pods are lost, or a rollback is impossible."""
+    if not (versions := history.reconciled("deployments", controller(write.value))):
+        return None
+    known = {uid(pod) for pod in _pods(history.oldest, [write.value])}
+    pods = sum(is_active(pod) and uid(pod) in known for pod in _pods(history.objects, [write.value]))
+    if replicas := max(pods, min(map(size, history.versions("replicasets", uid(write.value))))):
+        return Violation("a ReplicaSet without replicas", replicas)
+    deleted = {uid(write.value), *own_deletions(write, history)}
+
+    def check(deployment: Object, cache: list[Object]) -> Finding:
+        kept = [found for found in cache if uid(found) not in deleted and not is_deleted(found)]
+        old, least = len(kept) - bool(_latest(deployment, kept)), deployment["spec"].get("revisionHistoryLimit", 10)
+        return expect(old >= least, f"{least} old ReplicaSets to stay", old, deployment)
+
+    caches = [*history.recent_controlled("replicasets", controller(write.value))]
+    return any_of(check(version, cache) for version in reversed(versions) for cache in caches)
+
+
+@on_rollout(when=CREATES, source=PAGE + "#paused")
 def paused_rollouts_rest(write: Write, history: History) -> Finding:
-    """A Deployment creates no ReplicaSet for a template that it has had only while it was paused."""
-    versions = history.versions("deployments", controller(write.value))
-    specs = [found["spec"] for found in versions if image(found["spec"]["template"]) == image(write.value["spec"]["template"])]
-    return not all(spec.get("paused") for spec in specs) if write.creates else None
+    """A Deployment creates no ReplicaSet for a template that it has had only while it was paused. Otherwise an unfinished
+    change is rolled out."""
+    versions = [version for version in _deployments(write, history) if template_of(version) == template_of(write.value)]
+    return any_of(expect(not version["spec"].get("paused"), "no rollout while paused", "one", version) for version in versions)
 
 
-@converged()
-def rollouts_complete(history: History) -> bool:
-    """A Deployment has as many pods as replicas, all with its template."""
-    return all(
-        [*map(image, _pods(history.objects, uid(found)))] == [image(found["spec"]["template"])] * found["spec"]["replicas"]
-        for found in history.objects.all("deployments")
-    )
+@on_rollout(source=PAGE + "#min-ready-seconds")
+def new_pods_wait_as_specified(write: Write, history: History) -> Finding:
+    """The ReplicaSet of a Deployment's template gets its minReadySeconds, by which pods count as available. Otherwise a rollout
+    proceeds before new pods have proved themselves."""
+    if size(write.new) <= size(write.old) and not write.creates:
+        return None
+    versions, got = _deployments(write, history), write.value["spec"].get("minReadySeconds", 0)
+    replica_sets = history.objects.controlled("replicasets", controller(write.value))
+    if not write.creates and any(_latest(version, replica_sets) is not write.new for version in versions):
+        return None
+    waits = [(version["spec"].get("minReadySeconds", 0), version) for version in versions]
+    return any_of(expect(got == wait_s, f"minReadySeconds {wait_s}", got, version) for wait_s, version in waits)
 
 
-@converged()
-def new_pods_wait_as_specified(history: History) -> bool:
-    """The ReplicaSet of a Deployment's template has its minReadySeconds, by which pods count as available."""
-    return all(
-        replica_set["spec"].get("minReadySeconds", 0) == found["spec"].get("minReadySeconds", 0)
-        for found in history.objects.all("deployments")
-        for replica_set in history.objects.controlled("replicasets", uid(found))
-        if image(replica_set["spec"]["template"]) == image(found["spec"]["template"])
-    )
+@converged("deployments", "replicasets", "pods", source=PAGE + "#complete-deployment")
+def rollouts_complete(history: History) -> Finding:
+    """A Deployment has as many pods as replicas, all with its template, and its status says so, unless it is paused or waits
+    for a pod. Otherwise a rollout is stuck without a cause."""
+
+    def check(found: Object) -> Finding:
+        replica_sets = history.objects.controlled("replicasets", uid(found))
+        latest, pods = _latest(found, replica_sets), _pods(history.objects, replica_sets)
+        new = [pod for pod in pods if latest and controller(pod) == uid(latest) and is_active(pod)]
+        is_waiting = _recreates(found) and any(map(is_deleted, pods))
+        is_waiting = is_waiting or not all(is_available(pod, found, history.now - history.skew_s) for pod in new)
+        if is_waiting or found["spec"].get("paused") or any(has(each, "ReplicaFailure") for each in replica_sets):
+            return None
+        active = sum(map(is_active, pods))
+        if not len(new) == active == size(found):
+            return Violation(f"{size(found)} pods, all of its template", f"{len(new)} of {active}", found)
+        return check_status(found)
+
+    return each_of(check(found) for found in history.objects.all("deployments") if not is_deleted(found))
+
+
+def check_status(workload: Object) -> Finding:
+    """Expect that a workload reports all its replicas as available, for its latest specification."""
+    expected = f"{size(workload)} availableReplicas at generation {at(workload, 'metadata', 'generation') or 0}"
+    got = f"{reported(workload)} availableReplicas at generation {reported(workload, 'observedGeneration')}"
+    return expect(got == expected, expected, got, workload)

@@ -126,7 +126,8 @@ def rolling_walk() -> Script:
         DEPLOYMENTS, {"replicas": 4}, {"replicas": 5}, {"replicas": 6}, {"minReadySeconds": 2}, {"minReadySeconds": 0}
     )
     rules = replicas.surge_is_kept, replicas.old_pods_go_when_spare, replicas.new_pods_wait_as_specified
-    return _deployment(rules, 18, [limits, others, kubelets_catch_up, BECOMES_READY], replicas=5)
+    moves = limits, others, kubelets_catch_up, BECOMES_READY
+    return _deployment([*rules, replicas.available_pods_are_counted], 18, moves, replicas=5)
 
 
 def recreating_walk() -> Script:
