@@ -10,9 +10,9 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, name, taints, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, chain_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
@@ -20,6 +20,13 @@ if TYPE_CHECKING:
     from kubeproof.impl.client.view import View
     from kubeproof.impl.cloud import Cloud
     from kubeproof.impl.node import Machine
+
+
+class Flags(NamedTuple):
+    """The flags of the controller managers that rules read. The grace period is the default since Kubernetes 1.32."""
+
+    node_monitor_grace_period: float = 50
+    cluster_cidr: str = "10.0.0.0/16"
 
 
 @dataclass(slots=True)
@@ -34,6 +41,9 @@ class History:
     machines: dict[str, Machine] = field(default_factory=dict)
     views: dict[str, View] = field(default_factory=dict)
     """The cache of each controller manager."""
+    flags: Flags = field(default_factory=Flags)
+    tainted_at: dict[str, float] = field(default_factory=dict)
+    """Since when a cache may have had each node with a NoExecute taint. A node that was created with one is omitted."""
     responses: tuple[Any, ...] = ()
     """The bodies of the responses to the user."""
     is_cache_behind: bool = False
@@ -51,8 +61,19 @@ class History:
 
     def add(self, write: Write) -> None:
         """Note the next write."""
+        if write.kind == "nodes":
+            self._note_taints(write)
         self.count += 1
         self._versions.append(self.store.add(self.count, write))
+
+    def _note_taints(self, write: Write) -> None:
+        node = name(write.value)
+        if write.new is None:
+            self.tainted_at.pop(node, None)
+        elif write.old and taints(write.new, "NoExecute"):
+            cached = self._cached(self.store.latest["nodes"].get(("", node)))
+            if not any(taints(value, "NoExecute") for value in (write.old, *[version.write.new for version in cached])):
+                self.tainted_at[node] = write.time
 
     def forget_until(self, time: float, kept_max: float = inf) -> None:
         """Assume that all caches have the writes until a time, and lack at most so many. Forget the states before that."""
@@ -63,7 +84,7 @@ class History:
 
     def copy(self, **parts: Any) -> History:
         """Return a history that continues this one independently, with other parts."""
-        other = replace(self, count=0, store=Store(), _versions=deque(), **parts)
+        other = replace(self, count=0, store=Store(), tainted_at={}, _versions=deque(), **parts)
         for write in self.writes:
             other.add(write)
         return other
@@ -177,7 +198,7 @@ class History:
         latest: Mapping[Any, Version] = self.store.latest[kind]
         return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._cached(latest[key])]
 
-    def _cached(self, latest: Version) -> Iterator[Version]:
+    def _cached(self, latest: Version | None) -> Iterator[Version]:
         """Yield the versions under a name back to the one that all caches have had."""
         for version in chain_of(latest):
             yield version

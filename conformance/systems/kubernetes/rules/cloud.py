@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from ipaddress import ip_network
+from typing import Any
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     ZONE,
     Object,
@@ -16,157 +19,172 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     name,
     namespace,
     node_of,
-    taints,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.nodes import OUT_OF_SERVICE
-from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, Finding, converged, on
-from kubeproof.impl.cloud.calls import DeleteRoute, DetachDisk
-from kubeproof.impl.cloud.resources import Disk
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.nodes import NODES, OUT_OF_SERVICE, taint_keys
+from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, FLAGS, SCRIPT, Finding, Violation, converged, expect, on
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
-FOREIGN = "192.168."
-"""Routes to such addresses are not for pods."""
-UNINITIALIZED = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+UNINITIALIZED, SHUTDOWN = "node.cloudprovider.kubernetes.io/uninitialized", "node.cloudprovider.kubernetes.io/shutdown"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+CLOUD_NODES = NODES, "cloud-node-controller"
 UNMOUNT_S = 360
-FOREIGN_DISK = Disk("taken", "outside")
-"""It is attached to an instance that is no node."""
+FOREIGN_DISK = "taken", "outside"
+"""Scripts attach this volume to an instance that is no node."""
+INSTANCES = "concepts/architecture/cloud-controller/#node-controller"
+ROUTES = "concepts/architecture/cloud-controller/#route-controller"
+BALANCERS = "tasks/access-application-cluster/create-external-load-balancer/"
+DISKS = "concepts/storage/persistent-volumes/#access-modes"
 
 
-@on(CLOUD, "services")
+def _recent(history: History, kind: str) -> list[tuple[Any, ...]]:
+    """Return the resources of a kind in each state of the cloud that a stale read may return."""
+    state = history.cloud.state
+    return [getattr(resources, kind) for resources in (state.resources, *[resources for _, resources in state.past])]
+
+
+def _is_for_pods(cidr: str, history: History) -> bool:
+    return ip_network(cidr).overlaps(ip_network(history.flags.cluster_cidr))
+
+
+def _disk_of(attachment: Object) -> tuple[str, str]:
+    return at(attachment, "spec", "source", "persistentVolumeName"), node_of(attachment)
+
+
+@on(CLOUD, "services", needs=CLOUD, source=f"{BALANCERS}#garbage-collecting-load-balancers")
 def balancers_have_a_service(_cause: object, history: History) -> Finding:
-    """While a load balancer exists, its Service has the finalizer that keeps it."""
-    services = [balancer.service.partition("/")[2] for balancer in history.cloud.state.resources.balancers]
-    return all(FINALIZER in finalizers(history.objects.get("services", service)) for service in services) if services else None
+    """While a load balancer exists, its Service has the finalizer that keeps it. Otherwise the load balancer leaks."""
+    balancers = history.cloud.state.resources.balancers
+    for balancer in balancers:
+        its_namespace, its_name = balancer.service.split("/")
+        if FINALIZER not in finalizers(history.objects.get("services", its_name, its_namespace)):
+            return Violation(f"a Service {balancer.service} with the finalizer {FINALIZER}", "only its load balancer")
+    return True if balancers else None
 
 
-@converged()
-def services_have_their_balancer(history: History) -> bool:
+@converged("services", "nodes", needs=CLOUD, source=BALANCERS)
+def services_have_their_balancer(history: History) -> Finding:
     """Exactly the Services of type LoadBalancer without a class have one, with all nodes that are not excluded behind it, and its
-    address in their status."""
+    own address in their status. Otherwise a Service cannot be reached, or a load balancer leaks."""
     nodes = tuple(sorted(name(node) for node in history.objects.all("nodes") if labels(node).get(EXCLUDED, "false") == "false"))
-    services = [
-        service
-        for service in history.objects.all("services")
-        if service["spec"]["type"] == "LoadBalancer" and "loadBalancerClass" not in service["spec"]
-    ]
-    shown = {
-        (f"default/{name(found)}", nodes, *[ingress["ip"] for ingress in items(found, "status", "loadBalancer", "ingress")])
-        for found in services
-    }
-    return len({address for *_, address in shown}) == len(shown) and shown == {
-        (found.service, found.nodes, found.address) for found in history.cloud.state.resources.balancers
-    }
+    wanted = []
+    for service in history.objects.all("services"):
+        if service["spec"].get("type") == "LoadBalancer" and "loadBalancerClass" not in service["spec"]:
+            addresses = [ingress.get("ip", "") for ingress in items(service, "status", "loadBalancer", "ingress")]
+            wanted.append((f"{namespace(service)}/{name(service)}", nodes, *addresses))
+    present = [(found.service, found.nodes, found.address) for found in history.cloud.state.resources.balancers]
+    are_distinct = len({address for *_, address in present}) == len(present)
+    return expect(are_distinct and sorted(wanted) == present, f"the load balancers {sorted(wanted)}", present)
 
 
-@on(CLOUD)
-def routes_stay(call: object, history: History) -> Finding:
-    """A route is deleted only if it is for pods, and its node does not have that range."""
-    if not isinstance(call, DeleteRoute):
+@on(CLOUD, reads="nodes", needs=(CLOUD, FLAGS), source=ROUTES)
+def routes_stay(call: Any, history: History) -> Finding:
+    """A route is deleted only if it is for pods, and its node does not have that range. Otherwise pods are cut off."""
+    if type(call).__name__ != "DeleteRoute":
         return None
-    states = map(history.state, range(history.read, history.count + 1))
-    return not call.cidr.startswith(FOREIGN) and any(
-        call.cidr != at(state.get("nodes", call.node), "spec", "podCIDR") for state in states
-    )
+    if not _is_for_pods(call.cidr, history):
+        return Violation(f"that the route to {call.cidr} stays, which is not for pods", "its deletion")
+    nodes = [history.state(number).get("nodes", call.node) for number in range(history.read, history.count + 1)]
+    is_unused = any(call.cidr not in items(node, "spec", "podCIDRs") for node in nodes)
+    return expect(is_unused, f"that its route to {call.cidr} stays", "its deletion", nodes[-1])
 
 
-@on("nodes")
+@on("nodes", by="route-controller", when=UPDATES, needs=CLOUD, source=ROUTES)
 def available_networks_have_routes(write: Write, history: History) -> Finding:
-    """A node's network is declared available only when the cloud has its route."""
-    if write.actor != "route-controller" or has(write.new, "NetworkUnavailable"):
+    """A node's network is declared available only when the cloud has its route. Otherwise it gets unreachable pods."""
+    if has(write.new, "NetworkUnavailable"):
         return None
-    return (name(write.value), write.value["spec"].get("podCIDR")) in [
-        (route.node, route.cidr) for route in history.cloud.state.resources.routes
-    ]
+    cidr = at(write.new, "spec", "podCIDR")
+    routes = [(route.node, route.cidr) for routes in _recent(history, "routes") for route in routes]
+    return expect((name(write.value), cidr) in routes, f"a route to {cidr or 'its pods'}", "none")
 
 
-@on("nodes")
+@converged("nodes", needs=(CLOUD, FLAGS), source=ROUTES)
+def routes_lead_to_their_nodes(history: History) -> Finding:
+    """The routes for pods are exactly those to the ranges of the nodes. Otherwise packets are lost, or routes leak."""
+    routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if _is_for_pods(route.cidr, history)}
+    wanted = {(name(node), cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")}
+    return expect(routes == wanted, f"the routes {sorted(wanted - routes)}", sorted(routes - wanted))
+
+
+@on("nodes", by=CLOUD_NODES, when=DELETES, needs=CLOUD, source=INSTANCES)
 def nodes_with_instances_stay(write: Write, history: History) -> Finding:
-    """The cloud's controller deletes only a node that is initialized, is not ready, and has no instance."""
-    if write.actor == "user" or not write.deletes:
-        return None
-    is_lost = any(
-        not has(node, "Ready") and not taints(node, "NoSchedule") for node in history.versions("nodes", uid(write.value))
-    )
-    return is_lost and write.value["spec"]["providerID"] not in [
-        instance.provider_id for instance in history.cloud.state.resources.instances
-    ]
+    """The cloud's controller deletes only a node that is initialized, is not ready, and has no instance. Otherwise the pods
+    of a running machine are collected."""
+    versions = history.versions("nodes", uid(write.value))
+    if all(has(node, "Ready") or UNINITIALIZED in taint_keys(node) for node in versions):
+        return Violation("an initialized node that is not ready", "one that is ready or new")
+    its_id = at(write.value, "spec", "providerID")
+    is_lost = any(its_id not in [found.provider_id for found in instances] for instances in _recent(history, "instances"))
+    return expect(is_lost, "a node without an instance", f"the instance {its_id}")
 
 
-@on("volumeattachments")
-def disks_have_one_node(write: Write, history: History) -> Finding:
-    """A volume for one node has one attachment at a time, which is reported as attached only while the cloud has it so."""
-    if write.new is None:
-        return None
-    attachments = history.objects.all("volumeattachments")
-    places = [(found["spec"]["source"]["persistentVolumeName"], found["spec"]["nodeName"]) for found in attachments]
-    attached = {
-        place for place, found in zip(places, attachments, strict=True) if found["status"]["attached"] and not is_deleted(found)
-    }
-    return len(places) == len(dict(places)) and attached <= {*history.cloud.state.resources.disks}
-
-
-@on(CLOUD)
-def disks_in_use_stay_attached(call: object, history: History) -> Finding:
-    """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
-    gone, or has had six minutes."""
-    if not isinstance(call, DetachDisk):
-        return None
-
-    def is_unused(objects: Objects) -> bool:
-        pods = [pod for pod in objects.all("pods") if node_of(pod) == call.node and not has_ended(pod)]
-        used = [objects.get("persistentvolumeclaims", claim, namespace(pod)) for pod in pods for claim in claims(pod)]
-        return all(at(claim, "spec", "volumeName") != call.volume for claim in used)
-
-    def has_unmounted(node: Object | None) -> bool:
-        return node is None or has(node, "Ready") or OUT_OF_SERVICE in [taint["key"] for taint in items(node, "spec", "taints")]
-
-    last_use = max(
-        (time for state, time in ((history.state(n), w.time) for n, w in enumerate(history.writes)) if not is_unused(state)),
-        default=0,
-    )
-    is_safe = history.now - last_use >= UNMOUNT_S or any(
-        has_unmounted(state.get("nodes", call.node)) for state in history.recent()
-    )
-    return is_safe and any(map(is_unused, history.recent()))
-
-
-@on(CLOUD, "volumeattachments")
-def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
-    """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there."""
-    places = [
-        (found["spec"]["source"]["persistentVolumeName"], found["spec"]["nodeName"])
-        for found in history.objects.all("volumeattachments")
-    ]
-    return {*history.cloud.state.resources.disks} - {*places} == {FOREIGN_DISK}
-
-
-@on("nodes")
+@on("nodes", by=CLOUD_NODES, when=UPDATES, needs=CLOUD, source=INSTANCES)
 def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Finding:
-    """A node loses the taint of new nodes only together with getting the ID and the zone of its instance."""
-    if UNINITIALIZED not in taints(write.old, "NoSchedule") or UNINITIALIZED in taints(write.value, "NoSchedule"):
+    """A node loses the taint of new nodes only together with getting the ID and the zone of its instance. Otherwise pods are
+    bound to it regardless of its zone."""
+    if UNINITIALIZED not in taint_keys(write.old) - taint_keys(write.new):
         return None
-    facts = name(write.value), at(write.value, "spec", "providerID"), labels(write.value).get(ZONE)
-    return facts in [(instance.name, instance.provider_id, instance.zone) for instance in history.cloud.state.resources.instances]
+    got = at(write.new, "spec", "providerID"), labels(write.new).get(ZONE, "")
+    instances = [found for instances in _recent(history, "instances") for found in instances if found.name == name(write.value)]
+    facts = {(found.provider_id, found.zone or got[1]) for found in instances}
+    return expect(got in facts, f"the ID and the zone of its instance, {sorted(facts)}", got)
 
 
-@converged()
-def stopped_instances_have_a_taint(history: History) -> bool:
-    """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down."""
+@converged("nodes", needs=CLOUD, source=INSTANCES)
+def stopped_instances_have_a_taint(history: History) -> Finding:
+    """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down. Otherwise a stopped machine
+    gets pods, or a running one gets none."""
     stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
-    return all(
-        (at(node, "spec", "providerID") in stopped and not has(node, "Ready"))
-        == ("node.cloudprovider.kubernetes.io/shutdown" in [taint["key"] for taint in taints(node, "NoSchedule")])
-        for node in history.objects.all("nodes")
+    for node in history.objects.all("nodes"):
+        is_stopped = at(node, "spec", "providerID") in stopped and not has(node, "Ready")
+        if is_stopped != (SHUTDOWN in taint_keys(node)):
+            return Violation(f"{'the' if is_stopped else 'no'} taint {SHUTDOWN}", sorted(taint_keys(node)), node)
+    return True
+
+
+@on("volumeattachments", reads="persistentvolumes", needs=CLOUD, source=DISKS)
+def disks_have_one_node(write: Write, history: History) -> Finding:
+    """A volume for one node has one attachment at a time, which is reported as attached only while the cloud has it so.
+    Otherwise two nodes corrupt its file system."""
+    if is_deleted(write.new):
+        return None
+    volume, node = _disk_of(write.value)
+    if at(write.new, "status", "attached") and (volume, node) not in history.cloud.state.resources.disks:
+        return Violation(f"that the cloud has attached {volume} to node {node}", "no such disk")
+    modes = items(history.objects.get("persistentvolumes", volume), "spec", "accessModes")
+    nodes = [its_node for its, its_node in map(_disk_of, history.objects.all("volumeattachments")) if its == volume]
+    return expect(len(nodes) == 1 or any(mode.endswith("Many") for mode in modes), f"one node for {volume}", nodes)
+
+
+@on(CLOUD, needs=(CLOUD, SCRIPT), source="concepts/cluster-administration/node-shutdown/#storage-force-detach-on-timeout")
+def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
+    """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
+    deleted, or has had six minutes. Otherwise writes are lost."""
+    if type(call).__name__ != "DetachDisk":
+        return None
+
+    def is_used(objects: Objects) -> bool:
+        pods = [pod for pod in objects.on_node("pods", call.node) if not has_ended(pod)]
+        used = [objects.get("persistentvolumeclaims", claim, namespace(pod)) for pod in pods for claim in claims(pod)]
+        return any(at(claim, "spec", "volumeName") == call.volume for claim in used)
+
+    if all(map(is_used, history.recent())):
+        return Violation(f"that no pod on node {call.node} uses {call.volume}", "one")
+    nodes = [state.get("nodes", call.node) for state in history.recent("nodes")]
+    has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in taint_keys(node) for node in nodes)
+    unused_s = history.now - max((write.time for n, write in enumerate(history.writes) if is_used(history.state(n))), default=0)
+    return expect(
+        has_unmounted or unused_s >= UNMOUNT_S, f"{UNMOUNT_S} s to unmount {call.volume}", f"{unused_s:.0f} s", nodes[0]
     )
 
 
-@converged()
-def routes_lead_to_their_nodes(history: History) -> bool:
-    """The routes for pods are exactly those to the ranges of the nodes."""
-    routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if not route.cidr.startswith(FOREIGN)}
-    return routes == {(name(node), cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")}
+@on(CLOUD, "volumeattachments", needs=(CLOUD, SCRIPT), source=DISKS)
+def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
+    """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there. Otherwise no
+    other node can use the disk."""
+    left = {*history.cloud.state.resources.disks} - {*map(_disk_of, history.objects.all("volumeattachments"))}
+    return expect(left == {FOREIGN_DISK}, f"only the disk {FOREIGN_DISK} without a VolumeAttachment", sorted(left))

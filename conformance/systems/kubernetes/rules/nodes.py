@@ -1,10 +1,9 @@
-"""Rules about nodes: silence, taints, evictions and address ranges."""
+"""Rules about nodes: heartbeats, taints, evictions and address ranges."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from functools import partial
 from ipaddress import ip_network
-from itertools import combinations
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -25,21 +24,50 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, KUBELET, SCHEDULER, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    FLAGS,
+    REFERENCE,
+    SCRIPT,
+    Finding,
+    Violation,
+    converged,
+    expect,
+    on,
+)
 
-NODES = "node-controller"
-GRACE_S, EVICTION_PERIOD_S, QUARANTINE_S = 50, 10, 40
-"""The defaults of kube-controller-manager: --node-monitor-grace-period, 1 / --node-eviction-rate, and that of podgc."""
-STARTUP_S, SECONDARY_PERIOD_S, UNHEALTHY = 60, 100, 0.55
-"""Those of --node-startup-grace-period, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
+NODES, COLLECTOR = "node-controller", "pod-garbage-collector"
+EVICTION_PERIOD_S, SECONDARY_PERIOD_S, UNHEALTHY = 10, 100, 0.55
+"""The defaults of 1 / --node-eviction-rate, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
+STARTUP_S, QUARANTINE_S, NODE_PREFIX = 60, 40, 24
+"""Those of --node-startup-grace-period, podgc's quarantineTime, and --node-cidr-mask-size."""
 LARGE, ENDED_MAX = 4, 2
 """What scripts choose as --large-cluster-size-threshold and --terminated-pod-gc-threshold."""
-PODS_CIDR, RANGES = "10.0.0.0/22", 4
-"""What scripts choose as --cluster-cidr, and the number of nodes for which that suffices."""
-COLLECTOR = "pod-garbage-collector"
-OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+PASS_S = 30
+"""The node controller may act for so long on the health that it has noted: it updates the pods of a node one by one."""
+PREFIX = "node.kubernetes.io/"
+FAILURES, OUT_OF_SERVICE = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}, f"{PREFIX}out-of-service"
+PROBLEMS = {
+    ("Ready", "False"): "not-ready",
+    ("Ready", "Unknown"): "unreachable",
+    ("DiskPressure", "True"): "disk-pressure",
+    ("MemoryPressure", "True"): "memory-pressure",
+    ("PIDPressure", "True"): "pid-pressure",
+    ("NetworkUnavailable", "True"): "network-unavailable",
+}
+"""The taint for each condition of a node and its status."""
+GRACEFUL = NODES, KUBELET, SCHEDULER, "generic-garbage-collector", "namespace-controller", "replicaset-controller"
+"""Components that delete pods, but never by force."""
+HEALTH, TAINTS = "concepts/architecture/nodes/#node-controller", "concepts/scheduling-eviction/taint-and-toleration/"
+PODS, RANGES = "concepts/workloads/pods/pod-lifecycle/", "concepts/cluster-administration/networking/"
+on_node_update = partial(on, "nodes", by=NODES, when=UPDATES, source=HEALTH)
+on_eviction = partial(on, "pods", by=NODES, when=DELETES, reads="nodes", source=f"{TAINTS}#taint-based-evictions")
+on_collection = partial(on, "pods", by=COLLECTOR, reads="nodes", source=f"{PODS}#pod-garbage-collection")
+
+
+def taint_keys(node: Object | None, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> set[str]:
+    """Return the keys of a node's taints."""
+    return {taint["key"] for taint in taints(node, *effects)}
 
 
 def _ready(node: Object | None) -> str:
@@ -51,153 +79,223 @@ def _is_tainted(write: Write) -> bool:
     return write.actor == NODES and bool(taints(write.new, "NoExecute")) and not taints(write.old, "NoExecute")
 
 
-def _since(history: History, is_so: Callable[[Objects], bool]) -> float:
-    """Return the seconds since something has last become true."""
-    states = [(history.state(n), history.state(n + 1), w.time) for n, w in enumerate(history.writes)]
-    return history.now - max((time for before, after, time in states if is_so(after) and not is_so(before)), default=0)
+def _expect_failure(node_name: str, history: History) -> Finding:
+    since = condition(history.objects.get("nodes", node_name), "Ready").get("lastTransitionTime")
+    has_recovered = since and history.now - seconds(since) < PASS_S + history.skew_s
+    has_failed = has_recovered or any(not has(state.get("nodes", node_name), "Ready") for state in history.recent("nodes"))
+    return expect(has_failed, f"that node {node_name} is not ready", "Ready")
 
 
-@on("nodes")
+def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Finding:
+    pause_s = history.now - max((write.time for write in earlier if _is_tainted(write)), default=-inf)
+    return expect(pause_s > period_s - 1, f"{period_s} s since the last node got a NoExecute taint", f"{pause_s:.0f} s")
+
+
+@on_node_update(reads="leases", needs=FLAGS)
 def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
-    """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer."""
-    if write.actor != NODES or _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
+    """A node is declared unreachable only after the grace period without a renewal or a report. A new one has longer.
+    Otherwise the pods of a healthy node are taken out of service."""
+    if _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
         return None
-    lease = history.objects.get("leases", name(write.value), "kube-node-lease")
-    signs = [time for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), at(lease, "spec", "renewTime")) if time]
-    if not signs:
-        return history.now - seconds(write.value["metadata"]["creationTimestamp"]) > STARTUP_S
-    return history.now - max(map(seconds, signs)) > GRACE_S
+    renewals = [at(state.get("leases", name(write.value), "kube-node-lease"), "spec", "renewTime") for state in history.fresh()]
+    signs = [seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time]
+    grace_s = history.flags.node_monitor_grace_period if signs else STARTUP_S
+    silent_s = history.now - max(signs, default=seconds(write.value["metadata"]["creationTimestamp"]))
+    return expect(silent_s + history.skew_s > grace_s, f"no heartbeat for {grace_s:g} s", f"one {silent_s:.0f} s ago")
 
 
-@on("nodes")
+@on_node_update()
+def only_failed_nodes_are_tainted(write: Write, history: History) -> Finding:
+    """The node controller gives a NoExecute taint only to a node that is not ready. Otherwise healthy pods are evicted."""
+    return _expect_failure(name(write.value), history) if _is_tainted(write) else None
+
+
+@on_node_update(needs=SCRIPT)
 def evictions_are_slow(write: Write, history: History) -> Finding:
-    """Only nodes that are not ready get a NoExecute taint, one in ten seconds, and none while no node is ready."""
+    """Until the node controller restarts, one node in ten seconds gets a NoExecute taint, and none while no node is ready.
+    Otherwise a network failure evicts all pods."""
     if not _is_tainted(write):
         return None
-    earlier = [other.time for other in history.writes[:-1] if other.kind == "nodes" and _is_tainted(other)]
-    is_down = any(_ready(node) != "True" for node in history.versions("nodes", uid(write.value)))
-    has_ready = any(_ready(node) == "True" for state in history.recent() for node in state.all("nodes"))
-    return is_down and has_ready and all(history.now - time > EVICTION_PERIOD_S - 1 for time in earlier)
+    has_ready = any(has(node, "Ready") for state in history.recent("nodes") for node in state.all("nodes"))
+    return expect(has_ready, "a ready node", "none") and _expect_pause(EVICTION_PERIOD_S, history.writes[:-1], history)
 
 
-@on("nodes")
+@on_node_update(needs=SCRIPT)
 def zones_limit_evictions(write: Write, history: History) -> Finding:
-    """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one."""
+    """If most but not all nodes of a zone are down, none of a small zone gets a NoExecute taint, and fewer of a large one.
+    Otherwise a partition overloads the remaining nodes."""
     if not _is_tainted(write):
         return None
     zone = labels(write.value).get(ZONE)
     nodes = [node for node in history.objects.all("nodes") if labels(node).get(ZONE) == zone]
-    down = sum(_ready(node) != "True" for node in nodes)
-    period_s: float = EVICTION_PERIOD_S
-    if 2 < down < len(nodes) and down >= UNHEALTHY * len(nodes):
-        period_s = SECONDARY_PERIOD_S if len(nodes) > LARGE else inf
-    earlier = [other.time for other in history.writes[:-1] if _is_tainted(other) and labels(other.value).get(ZONE) == zone]
-    return _ready(write.old) != "True" and period_s < inf and all(history.now - time > period_s - 1 for time in earlier)
+    down = sum(not has(node, "Ready") for node in nodes)
+    is_unhealthy = 2 < down < len(nodes) and down >= UNHEALTHY * len(nodes)
+    if is_unhealthy and len(nodes) <= LARGE:
+        return Violation(f"no NoExecute taint while {down} of {len(nodes)} nodes of the zone are down", "one")
+    earlier = [other for other in history.writes[:-1] if labels(other.value).get(ZONE) == zone]
+    return _expect_pause(SECONDARY_PERIOD_S if is_unhealthy else EVICTION_PERIOD_S, earlier, history)
 
 
-@on("nodes")
+@on_node_update(source=TAINTS)
 def foreign_taints_stay(write: Write, _history: History) -> Finding:
-    """The node controller removes no taint of a user."""
-    foreign = [taint for taint in items(write.old, "spec", "taints") if "kubernetes.io/" not in taint["key"]]
-    return all(taint in items(write.new, "spec", "taints") for taint in foreign) if foreign and write.actor == NODES else None
+    """The node controller removes no taint of a user. Otherwise pods are bound to a node that is reserved for others."""
+    foreign = {key for key in taint_keys(write.old) if "kubernetes.io/" not in key}
+    lost = sorted(foreign - taint_keys(write.new))
+    return expect(not lost, f"that the taints {lost} stay", "a node without them") if foreign else None
 
 
-@converged()
-def taints_follow_readiness(history: History) -> bool:
-    """A node has taints exactly if it is not ready, and the pods of an unreachable node are not ready."""
-    nodes = history.objects.all("nodes")
-    silent = [name(node) for node in nodes if _ready(node) == "Unknown"]
-    are_tainted = all(bool(taints(node, "NoSchedule", "NoExecute")) == (_ready(node) != "True") for node in nodes)
-    return are_tainted and not any(has(pod, "Ready") for pod in history.objects.all("pods") if node_of(pod) in silent)
+@converged("nodes", "pods", source=HEALTH)
+def taints_follow_readiness(history: History) -> Finding:
+    """A node has the taint of a failure exactly if it is not ready, and the pods of an unreachable node are not ready.
+    Otherwise pods and traffic go to a failed node."""
+    for node in history.objects.all("nodes"):
+        failures = sorted(taint_keys(node) & FAILURES)
+        if condition(node, "Ready") and bool(failures) == has(node, "Ready"):
+            return Violation(f"the taints for Ready={_ready(node)}", failures, node)
+        for pod in history.objects.on_node("pods", name(node)):
+            if _ready(node) == "Unknown" and has(pod, "Ready"):
+                return Violation(f"that it is not ready on the unreachable node {name(node)}", "Ready", pod)
+    return True
 
 
-@on("pods")
+@converged("nodes", source=f"{TAINTS}#taint-nodes-by-condition")
+def taints_follow_conditions(history: History) -> Finding:
+    """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other.
+    Otherwise it gets pods that it cannot run, or none although it could."""
+    managed = {PREFIX + key for key in (*PROBLEMS.values(), "unschedulable")}
+    for node in history.objects.all("nodes"):
+        wanted = {PREFIX + key for (type_, status), key in PROBLEMS.items() if condition(node, type_).get("status") == status}
+        if at(node, "spec", "unschedulable"):
+            wanted.add(f"{PREFIX}unschedulable")
+        present = taint_keys(node, ("NoSchedule",)) & managed
+        if present != wanted:
+            return Violation(f"the taints {sorted(wanted)}", sorted(present), node)
+    return True
+
+
+@on("pods", by=NODES, when=UPDATES, reads="nodes", source=HEALTH)
 def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Finding:
-    """The node controller marks a pod as not ready only if its node is not ready."""
-    if write.actor != NODES or not has(write.old, "Ready") or has(write.new, "Ready"):
-        return None
-    return any(_ready(state.get("nodes", node_of(write.old))) != "True" for state in history.recent())
+    """The node controller marks a pod as not ready only if its node is not ready. Otherwise a healthy pod gets no traffic."""
+    return _expect_failure(node_of(write.old), history) if has(write.old, "Ready") and not has(write.new, "Ready") else None
 
 
-@on("pods")
+def _tolerated_s(pod: Object, node: Object | None) -> float:
+    """Return for how long a pod tolerates the NoExecute taints of a node. The first toleration that matches a taint counts."""
+    matching = [tolerations(pod, taint) for taint in taints(node, "NoExecute")]
+    return min((its[0].get("tolerationSeconds", inf) if its else 0 for its in matching), default=inf)
+
+
+@on_eviction()
 def evicted_for_a_taint(write: Write, history: History) -> Finding:
-    """A pod is evicted, with its grace period, only for a NoExecute taint of its node that it does not tolerate any longer."""
-    if write.actor != NODES or not write.deletes:
+    """A pod is evicted only for a NoExecute taint of its node that it does not tolerate any longer. Otherwise a short failure
+    of a node restarts its pods."""
+    node = node_of(write.value)
+    pods = history.versions("pods", uid(write.value))
+    tolerated_s = min(_tolerated_s(pod, state.get("nodes", node)) for state in history.fresh("nodes") for pod in pods)
+    if tolerated_s == inf:
+        return Violation(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
+    # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).
+    least_s = min([tolerated_s, *[its.get("tolerationSeconds", inf) for its in items(pods[0], "spec", "tolerations")]])
+    tainted_s = history.now - history.tainted_at.get(node, -inf)
+    return expect(tainted_s + history.skew_s >= least_s, f"a taint on node {node} for {least_s} s", f"{tainted_s:.0f} s")
+
+
+@on_eviction(needs=REFERENCE, source="concepts/architecture/nodes/#rate-limits-on-eviction")
+def outage_evicts_nobody(write: Write, history: History) -> Finding:
+    """While no node is ready, no pod is evicted for the failure of its node; Kubernetes may evict those of one (k/k#111385).
+    Otherwise a failure of the control plane's network restarts healthy pods."""
+    states = [*history.fresh("nodes")]
+    is_drained = any(taint_keys(state.get("nodes", node_of(write.old)), ("NoExecute",)) - FAILURES for state in states)
+    return expect(
+        is_drained or any(has(node, "Ready") for state in states for node in state.all("nodes")), "a ready node", "none"
+    )
+
+
+@converged("nodes", "pods", source=f"{TAINTS}#taint-based-evictions")
+def intolerant_pods_are_evicted(history: History) -> Finding:
+    """No pod stays on a node for longer than it tolerates any of its NoExecute taints. Otherwise it is never replaced."""
+    for pod in history.objects.all("pods"):
+        node = node_of(pod)
+        tolerated_s = _tolerated_s(pod, history.objects.get("nodes", node))
+        stayed_s = history.now - max(history.tainted_at.get(node, -inf), seconds(pod["metadata"]["creationTimestamp"]))
+        if not is_deleted(pod) and stayed_s - history.skew_s >= tolerated_s:
+            return Violation(f"its eviction from node {node} after {tolerated_s} s", f"none in {stayed_s:.0f} s", pod)
+    return True
+
+
+@on("pods", by=GRACEFUL, when=DELETES, source=f"{PODS}#pod-termination")
+def pods_end_first(write: Write, _history: History) -> Finding:
+    """Components leave a running pod its grace period, except for the pod garbage collector. Otherwise its successor runs
+    while it still does."""
+    pod = write.old or {}
+    grace_s = at(pod, "spec", "terminationGracePeriodSeconds")
+    is_mirror = at(pod, "metadata", "annotations", "kubernetes.io/config.mirror")
+    if not node_of(pod) or has_ended(pod) or is_mirror or not grace_s:
         return None
-    is_due = any(_has_outstayed(write.value, state, history) for state in history.fresh())
-    return bool(at(write.new, "metadata", "deletionGracePeriodSeconds")) and is_due
+    return expect(at(write.new, "metadata", "deletionGracePeriodSeconds"), f"a grace period on node {node_of(pod)}", "none")
 
 
-def _has_outstayed(pod: Object, objects: Objects, history: History) -> bool:
-    """Whether a pod's node has had NoExecute taints for longer than the pod tolerates one of them."""
-    tainted_s = _since(history, lambda state: bool(taints(state.get("nodes", node_of(pod)), "NoExecute")))
-    matching = [tolerations(pod, taint) for taint in taints(objects.get("nodes", node_of(pod)), "NoExecute")]
-    return any(tainted_s >= min((one.get("tolerationSeconds", inf) for one in its), default=0) for its in matching)
-
-
-@converged()
-def intolerant_pods_are_evicted(history: History) -> bool:
-    """No pod stays on a node for longer than it tolerates any of its NoExecute taints."""
-    return all(is_deleted(pod) or not _has_outstayed(pod, history.objects, history) for pod in history.objects.all("pods"))
-
-
-@on("pods")
+@on_collection(when=DELETES, needs=SCRIPT)
 def ended_pods_are_kept(write: Write, history: History) -> Finding:
-    """Of the pods that have terminated on their own, only the oldest beyond the threshold are collected."""
-    if write.actor != COLLECTOR or not write.deletes or history.objects.get("nodes", node_of(write.value)) is None:
+    """Of the pods that have terminated on their own, only the oldest beyond the threshold are collected. Otherwise their logs
+    and results are lost early."""
+    if history.objects.get("nodes", node_of(write.value)) is None:
         return None
     left = [pod["metadata"]["creationTimestamp"] for pod in history.objects.all("pods") if has_ended(pod) and not is_deleted(pod)]
-    return len(left) >= ENDED_MAX and min(left) >= write.value["metadata"]["creationTimestamp"]
+    is_oldest = len(left) >= ENDED_MAX and min(left) >= write.value["metadata"]["creationTimestamp"]
+    return expect(is_oldest, f"that the {ENDED_MAX} latest terminated pods stay", f"pods of {left}")
 
 
-@on("pods")
+@on_collection()
 def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
-    """A pod is removed by force only if it has terminated, its node is deleted, or it is terminating without a kubelet."""
-    if write.actor != COLLECTOR or write.old is None or has_ended(write.old):
-        return None
+    """A pod is removed by force only if it has terminated, its node is deleted, or it is terminating without a kubelet.
+    Otherwise its successor runs while it still does."""
     node = node_of(write.old)
-    if is_deleted(write.old):
-        versions = [state.get("nodes", node) for state in history.recent()]
-        return not node or any(
-            _ready(found) != "True" and OUT_OF_SERVICE in [taint["key"] for taint in taints(found, "NoExecute")]
-            for found in versions
-        )
-    is_gone = any(state.get("nodes", node) is None for state in history.fresh())
-    return bool(node) and is_gone and _since(history, lambda state: state.get("nodes", node) is None) >= QUARANTINE_S
+    if write.old is None or has_ended(write.old):
+        return None
+    if node and any(state.get("nodes", node) is None for state in history.fresh("nodes")):
+        return True
+    versions = (state.get("nodes", node) for state in history.recent("nodes"))
+    has_no_kubelet = not node or any(not has(its, "Ready") and OUT_OF_SERVICE in taint_keys(its) for its in versions)
+    return expect(is_deleted(write.old) and has_no_kubelet, "a pod that no kubelet can end", f"one on {node or 'no node'}")
 
 
-@on("nodes")
+@on_collection(needs=SCRIPT)
+def deleted_nodes_may_return(write: Write, history: History) -> Finding:
+    """The pods of a node that was deleted once are collected only after 40 seconds. Otherwise a node that registers again
+    loses them."""
+    for other in reversed(history.writes):
+        if other.kind == "nodes" and other.new is None and name(other.value) == node_of(write.old):
+            waited_s = history.now - other.time
+            return expect(waited_s >= QUARANTINE_S, f"{QUARANTINE_S} s since the deletion of its node", f"{waited_s:.0f} s")
+    return None
+
+
+def _assigns_range(write: Write) -> bool:
+    return bool(items(write.new, "spec", "podCIDRs")) and not items(write.old, "spec", "podCIDRs")
+
+
+@on("nodes", by=(NODES, KUBELET), source=RANGES)
 def ranges_are_disjoint(write: Write, history: History) -> Finding:
-    """No two nodes have overlapping ranges of pod addresses."""
-    ranges = [ip_network(cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")]
-    return not any(one.overlaps(other) for one, other in combinations(ranges, 2)) if write.actor == NODES else None
-
-
-@converged()
-def nodes_get_ranges(history: History) -> bool:
-    """Nodes lack a range of pod addresses only if the cluster has none left."""
-    nodes = history.objects.all("nodes")
-    ranges = [ip_network(cidr) for node in nodes for cidr in items(node, "spec", "podCIDRs")]
-    return len(ranges) == min(len(nodes), RANGES) and all(found.overlaps(ip_network(PODS_CIDR)) for found in ranges)
-
-
-@converged()
-def taints_follow_conditions(history: History) -> bool:
-    """A node that is cordoned, is not ready or has a problem has a NoSchedule taint for each reason, and for no other."""
-    problems = {
-        "DiskPressure": "disk-pressure",
-        "MemoryPressure": "memory-pressure",
-        "PIDPressure": "pid-pressure",
-        "NetworkUnavailable": "network-unavailable",
-    }
-    for node in history.objects.all("nodes"):
-        reasons = {key: has(node, type_) for type_, key in problems.items()}
-        reasons |= {
-            "not-ready": _ready(node) == "False",
-            "unreachable": _ready(node) == "Unknown",
-            "unschedulable": bool(node["spec"].get("unschedulable")),
-        }
-        present = {taint["key"] for taint in taints(node, "NoSchedule")}
-        if any((f"node.kubernetes.io/{key}" in present) != is_so for key, is_so in reasons.items()):
-            return False
+    """A node gets a range of pod addresses that overlaps with that of no other node. Otherwise two pods get one address."""
+    if not _assigns_range(write):
+        return None
+    ranges = [ip_network(cidr, strict=False) for cidr in write.value["spec"]["podCIDRs"]]
+    # The allocator may not have observed yet that a user has assigned a range.
+    assigned = filter(_assigns_range, history.recent_writes("nodes"))
+    unobserved = {uid(other.value) for other in assigned if other.actor not in (NODES, KUBELET)}
+    for node in history.before.all("nodes"):
+        for cidr in items(node, "spec", "podCIDRs"):
+            if any(map(ip_network(cidr, strict=False).overlaps, ranges)) and uid(node) not in unobserved:
+                return Violation("a range that no other node has", f"{cidr}, which node {name(node)} has")
     return True
+
+
+@converged("nodes", needs=FLAGS, source=RANGES)
+def nodes_get_ranges(history: History) -> Finding:
+    """Nodes lack a range of pod addresses only if the cluster has none left. Otherwise they cannot start pods."""
+    cluster = ip_network(history.flags.cluster_cidr)
+    nodes = history.objects.all("nodes")
+    ranges = [cidr for node in nodes for cidr in items(node, "spec", "podCIDRs") if cluster.overlaps(ip_network(cidr))]
+    wanted = min(len(nodes), 2 ** (NODE_PREFIX - cluster.prefixlen))
+    return expect(len(ranges) == wanted, f"{wanted} nodes with a range of {cluster}", len(ranges))

@@ -150,7 +150,7 @@ class Execution(Processes):
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
         old, cloud.state = setup.history, setup.history.cloud.state
         machines = {node: _copy(machine) for node, machine in old.machines.items()}
-        return old.copy(cloud=cloud, machines=machines, views={})
+        return old.copy(cloud=cloud, machines=machines, views={}, flags=self._script.flags)
 
     # ---- the script
 

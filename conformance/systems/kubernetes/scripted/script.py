@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import DEFAULT, Objects
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
@@ -118,6 +118,7 @@ class Script(NamedTuple):
     """With RBAC, each execution takes longer to start, as the store has the built-in roles."""
     webhooks: Callable[[Call], Result] | None = None
     """Stands in for all webhooks: no call leaves the process."""
+    flags: Flags = Flags()
 
 
 def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import condition, name
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
     Abstraction,
@@ -19,7 +20,6 @@ from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction im
     of_scripts,
     unary,
 )
-from kubeproof.conformance.systems.kubernetes.rules.nodes import GRACE_S
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
 from kubeproof.models import nodes as spec
 
@@ -28,7 +28,7 @@ class Nodes(Abstraction):
     """Nodes by their names. No guard needs an earlier renewal, so each is an element only in its own step."""
 
     specification, kinds = spec.nodes, ("leases", "nodes")
-    constants = {spec.grace.symbol: Fraction(GRACE_S), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
+    constants = {spec.grace.symbol: Fraction(Flags().node_monitor_grace_period), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)

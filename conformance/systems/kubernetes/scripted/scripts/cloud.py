@@ -56,6 +56,8 @@ from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
 from kubeproof.impl.cloud.resources import Disk, Instance, Route
 
+UNINITIALIZED = {"key": cloud.UNINITIALIZED, "value": "true", "effect": "NoSchedule"}
+
 
 def _cloud_has(sentence: str, **resources: object) -> Change:
     def apply(history: History) -> None:
@@ -100,7 +102,7 @@ def routes() -> Script:
 def instances() -> Script:
     """Nodes are not ready, whose instances run, are shut down, are new, or are gone. One of the last is replaced."""
     found = Instance("running", "demo://running"), Instance("stopped", "demo://stopped", is_shut_down=True)
-    new = node("new", taints=[cloud.UNINITIALIZED])
+    new = node("new", taints=[UNINITIALIZED])
     names = "running", "stopped", "gone", "ready"
     setup = (
         _cloud_has("the cloud has two instances", instances=found),
@@ -271,9 +273,7 @@ def joining_instances() -> Script:
     own = {"key": "example.com/dedicated", "effect": "NoSchedule"}
     running = Instance("a", "demo://a", zone="one", address="10.1.0.1"), Instance("b", "demo://b", zone="two")
     stopped = running[0]._replace(is_shut_down=True), running[1], Instance("vm", "demo://renamed")
-    joins = [
-        node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, cloud.UNINITIALIZED]) for name in ("a", "b", "early")
-    ]
+    joins = [node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, UNINITIALIZED]) for name in ("a", "b", "early")]
     fail = [_ready(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
     actions = [
         *(
@@ -309,7 +309,7 @@ def joining_instances() -> Script:
 def stranded_disks() -> Script:
     """Disks of each mode for one node are wanted elsewhere. Their nodes are unreachable, one of them later out of service."""
     modes = {"once": "ReadWriteOnce", "single": "ReadWriteOncePod", "own-tmp": "ReadWriteOnce", "other/once": "ReadWriteOnce"}
-    attached = _cloud_has("an administrator attaches a disk to another instance", disks=(cloud.FOREIGN_DISK,))
+    attached = _cloud_has("an administrator attaches a disk to another instance", disks=(Disk(*cloud.FOREIGN_DISK),))
     setup = [attached, ACCOUNT, namespace("other"), *map(node, "abc")]
     for name, mode in modes.items():
         disk = name.replace("/", "-")
@@ -339,10 +339,5 @@ def stranded_disks() -> Script:
 
 SCRIPTS = (
     *(balancers, routes, instances, disks, provisioning),
-    *(
-        refused_balancers,
-        refused_routes,
-        joining_instances,
-        stranded_disks,
-    ),
+    *(refused_balancers, refused_routes, joining_instances, stranded_disks),
 )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
-from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.rules import nodes
 from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, remove, report
@@ -34,6 +34,10 @@ from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 
+FAILURES = nodes.only_silent_nodes_are_unknown, nodes.only_failed_nodes_are_tainted
+EVICTIONS = nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, nodes.pods_end_first
+STRANDED = nodes.only_stranded_pods_are_collected, nodes.deleted_nodes_may_return
+
 
 def _connection(names: str, *, is_cut_off: bool) -> Change:
     def apply(history: History) -> None:
@@ -49,7 +53,7 @@ def silent_nodes() -> Script:
         *(_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
         *(_connection("c", is_cut_off=True), Wait(70), _connection("abc", is_cut_off=False), Converge(20)),
     ]
-    rules = nodes.only_silent_nodes_are_unknown, nodes.evictions_are_slow, nodes.taints_follow_readiness
+    rules = *FAILURES, nodes.evictions_are_slow, nodes.taints_follow_readiness
     controllers = node_lifecycle(OPTIONS, Bugs()), NODE_CONDITIONS
     setup = ACCOUNT, pod("web", nodeName="a")
     return Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True, disturbed=["leases"])
@@ -86,7 +90,7 @@ def zones() -> Script:
     ]
     # No kubelet renews a Lease, so the nodes that have reported once get all the time that the script takes.
     options = OPTIONS._replace(node_monitor_grace_period=1000, large_cluster_size_threshold=nodes.LARGE)
-    rules = nodes.zones_limit_evictions, nodes.only_silent_nodes_are_unknown, nodes.foreign_taints_stay
+    rules = *FAILURES, nodes.zones_limit_evictions, nodes.foreign_taints_stay
     return Script(rules, setup, actions, [node_lifecycle(options, Bugs())])
 
 
@@ -123,13 +127,15 @@ def taints() -> Script:
         ),
         *(tainted("a", "NoExecute"), Converge(25)),
     ]
-    return Script(
-        [nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted],
-        setup,
-        actions,
-        [taint_eviction(Bugs())],
-        disturbed=["nodes"],
-    )
+    return Script(EVICTIONS, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
+
+
+def outage() -> Script:
+    """One node becomes unreachable, and loses its pod. Then both others do, for longer than a pod tolerates."""
+    setup = ACCOUNT, pod("web", nodeName="a"), pod("db", nodeName="c")
+    actions = _connection("c", is_cut_off=True), Wait(360), _connection("ab", is_cut_off=True), Wait(360)
+    controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(Bugs())
+    return Script([nodes.outage_evicts_nobody], setup, actions, controllers, kubelets="abc", has_heartbeats=True)
 
 
 def stranded_pods() -> Script:
@@ -148,7 +154,7 @@ def stranded_pods() -> Script:
         *(dies, Wait(20), patch(NODES, "dead", spec=out), Converge(20)),
         *(together(node("new"), pod("new", nodeName="new"), delete(NODES, "gone")), Wait(65), Converge(65)),
     ]
-    return Script([nodes.only_stranded_pods_are_collected], setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
+    return Script(STRANDED, setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
 
 
 def ended_pods() -> Script:
@@ -165,10 +171,11 @@ def ended_pods() -> Script:
 
 def ranges() -> Script:
     """Nodes join and leave a cluster that has four ranges of pod addresses."""
-    options = OPTIONS._replace(cluster_cidr=nodes.PODS_CIDR)
+    flags = Flags(cluster_cidr="10.0.0.0/22")
+    controller = node_ipam(OPTIONS._replace(cluster_cidr=flags.cluster_cidr), Bugs())
     joins = [create(NODES, name) for name in "edcba"]
     actions = together(*joins[1:3]), racing(joins[3]), joins[4], delete(NODES, "d"), create(NODES, "f"), Converge(5)
-    return Script([nodes.ranges_are_disjoint, nodes.nodes_get_ranges], joins[:1], actions, [node_ipam(options, Bugs())])
+    return Script([nodes.ranges_are_disjoint, nodes.nodes_get_ranges], joins[:1], actions, [controller], flags=flags)
 
 
 def condition_walk() -> Script:
@@ -211,7 +218,7 @@ def unseen_nodes() -> Script:
         *(Delay(["nodes"]), tainted("a"), node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
         *(Fail("GET", "nodes"), Wait(25), Converge(30)),
     ]
-    rules = *CONDUCT, nodes.evicted_for_a_taint, nodes.intolerant_pods_are_evicted, nodes.only_stranded_pods_are_collected
+    rules = *CONDUCT, *EVICTIONS, nodes.only_stranded_pods_are_collected
     return Script(rules, setup, actions, [taint_eviction(Bugs()), pod_garbage_collector(OPTIONS)])
 
 
@@ -234,7 +241,7 @@ def reporting_nodes() -> Script:
     ]
     rules = (
         *CONDUCT,
-        nodes.only_silent_nodes_are_unknown,
+        *FAILURES,
         nodes.evictions_are_slow,
         nodes.taints_follow_readiness,
         nodes.only_pods_of_failed_nodes_are_unready,
@@ -245,9 +252,5 @@ def reporting_nodes() -> Script:
 
 SCRIPTS = (
     *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
-    *(
-        condition_walk,
-        unseen_nodes,
-        reporting_nodes,
-    ),
+    *(condition_walk, unseen_nodes, reporting_nodes, outage),
 )
