@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from fractions import Fraction
 from typing import Any
 
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.systems.kubernetes.logs.amounts import ONE, amount
 from kubeproof.conformance.systems.kubernetes.logs.clocks import seconds_between
 from kubeproof.conformance.systems.kubernetes.logs.content import Difference, Path
+from kubeproof.conformance.systems.kubernetes.objects.fields import amount
 
 _METADATA = ("labels", "annotations", "finalizers", "ownerReferences")
 _TEMPLATE = ("spec.template.metadata.labels", "spec.template.metadata.annotations")
@@ -163,6 +164,6 @@ def _is_normalised(wanted: Any, value: Any) -> bool:
     if (seconds := seconds_between(wanted, value)) is not None:
         return abs(seconds) < 1
     try:
-        return isinstance(value, str) and 0 <= amount(value) - amount(wanted) < ONE // 1000
+        return isinstance(value, str) and 0 <= amount(value) - amount(wanted) < Fraction(1, 1000)
     except msgspec.ValidationError:
         return False
