@@ -119,12 +119,15 @@ PATTERNS = (
     _pattern(Kind.HINT, "rror retrieving ", "rror retrieving (?:resource|lease) lock", "cannot read its Lease"),
 )
 _KEYWORDS = tuple({each.keyword.encode(): None for each in PATTERNS})
+_DIGITS = b"0123456789abcdef"
 
 
 def lines_with_keywords(block: bytes) -> Iterator[tuple[int, int]]:
     """Where the lines begin and end that may match a pattern. Searching a block is much faster than looking at each line."""
     spans = set()
-    for keyword in _KEYWORDS:
+    # Without times and ids most lines repeat, so little text remains to tell which keywords are absent.
+    distinct = b"\n".join({*block.translate(None, _DIGITS).split(b"\n")})
+    for keyword in (each for each in _KEYWORDS if each.translate(None, _DIGITS) in distinct):
         at = block.find(keyword)
         while at >= 0:
             end = block.find(b"\n", at)

@@ -53,11 +53,8 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
     for process in cluster.members[member]:
         for entry in process.entries:
             if entry.kind is Kind.START and has_stopped is not None:
-                how = (
-                    ""
-                    if has_stopped or not process.is_etcd
-                    else " without having logged a shutdown: it has crashed or was killed"
-                )
+                has_crashed = process.is_etcd and not has_stopped
+                how = " without having logged a shutdown: it has crashed or was killed" if has_crashed else ""
                 timeline.add(name, mark_of(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts{how}"))
             elif entry.kind is Kind.START:
                 timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} starts"))
