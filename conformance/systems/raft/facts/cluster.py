@@ -106,6 +106,8 @@ class FactCluster(PaperCluster):
         self.segments: dict[int, Segment] = {}
         self.declared: dict[Log, Membership] = {}
         self.known_memberships: set[Membership] = set()
+        # An entry and the only membership that counts for it, and for the rest of its term until any membership changes.
+        self.settled: tuple[Log, Membership] | None = None
         self.snapshot_before: Log | None = None
         self.highest_term = 0
         # The nodes that must have facts, each with the line that names it.
@@ -130,6 +132,7 @@ class FactCluster(PaperCluster):
         node.superseded.append(((segment.term or 0, segment.last), node.membership()))
         node.voters, node.outgoing = members
         self.known_memberships.add(members)
+        self.settled = None
 
     def declared_in(self, log: Log) -> Membership | None:
         """The membership of the last change in a log, if the entry states it."""

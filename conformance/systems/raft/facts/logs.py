@@ -139,6 +139,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
         if own is not None:
             memberships.require_entry_follows(cluster, node, before, own)
     log.segment.note_change(log.last, ())
+    cluster.settled = None
     if own is not None:
         cluster.known_memberships.add(own)
         if cluster.declared.setdefault(log, own) != own:
@@ -150,7 +151,7 @@ def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, 
 def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log) -> None:
     pending = log.last_change()
     cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
-    if pending and not quorums.is_chosen(cluster, log.at(pending)):
+    if pending and not quorums.is_chosen(cluster, log.at(pending), in_time=True):
         raise Premature(
             f"entry {pending} on a majority", lambda _: rules.second_change(cluster, node, pending, node.last_append())
         )

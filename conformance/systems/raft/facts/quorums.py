@@ -122,9 +122,9 @@ def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> No
     raise Premature(f"entry {index} on a majority", explain)
 
 
-def is_chosen(cluster: FactCluster, log: Log) -> bool:
+def is_chosen(cluster: FactCluster, log: Log, *, in_time: bool = False) -> bool:
     """Whether a leader can have committed the log."""
-    return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, log, in_time=False)
+    return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, log, in_time=in_time)
 
 
 def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
@@ -137,13 +137,18 @@ def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
 
 def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
     """Whether the leader that wrote an entry can have counted a quorum for it. That is assumed if its voters are unknown."""
-    options = memberships.list_for_commit(cluster, entry)
     holders = _holders(cluster, entry, in_time=in_time)
-    for members in options:
-        if is_quorum(holders, members):
-            cluster.checked.add(COMMIT_QUORUM.id)
+    if cluster.settled is not None:  # Most entries count by the same membership as the one before.
+        first, members = cluster.settled
+        if entry.segment is first.segment and entry.last >= first.last and is_quorum(holders, members):
             return True
-    return not options
+    options = memberships.list_for_commit(cluster, entry)
+    if not any(is_quorum(holders, each) for each in options):
+        return not options
+    if len({*options}) == 1 and entry.segment.last_change(entry.segment.last) <= entry.last:
+        cluster.settled = entry, options[0]
+    cluster.checked.add(COMMIT_QUORUM.id)
+    return True
 
 
 def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:

@@ -127,6 +127,16 @@ BUGS = {
         "one_change_at_a_time",
         without([*APPLIED, *append(2, config(1, 2), 1), *append(3, config(1), 1)], "role"),
     ),
+    "a change behind a former leader's that a majority has only since": (
+        "one_change_at_a_time",
+        [
+            *APPLIED,
+            *append(2, config(1, 2), 1),
+            *elect(1, 2, 2),
+            *append(2, config(1, 2), 2),
+            *append(3, config(1) | {"term": 2}, 1),
+        ],
+    ),
     "a restart with other voters": ("config_change", [*APPLIED, restart(2, voters=[2])]),
     "a restart with an applied entry that no log has": ("state_machine_safety", [*APPLIED, restart(2, applied=2)]),
     "a restart with an applied entry that no quorum has": (
