@@ -11,6 +11,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     REQUIRED,
     Object,
     controller,
+    finalizers,
+    has_ended,
     items,
     name,
     namespace,
@@ -27,6 +29,8 @@ IN, OF, ON = "in", "of", "on"
 """The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
 REPELS = "repels"
 """The index of bound pods with a required anti-affinity for a larger domain than their node. It has one value."""
+UNSETTLED = "unsettled"
+"""The index of the pods of each Job that run or have a finalizer. It may have thousands of others."""
 
 
 class Unrecorded(Exception):
@@ -108,13 +112,23 @@ def _entries(kind: str, value: Object) -> set[Hashable]:
         terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
         if any(term["topologyKey"] != HOSTNAME for term in terms):
             entries.add((kind, REPELS, ""))
+    if _is_unsettled(kind, value):
+        entries.add((kind, UNSETTLED, controller(value)))
     return entries
+
+
+def _is_unsettled(kind: str, value: Object) -> bool:
+    is_of_job = kind == "pods" and any(owner["kind"] == "Job" for owner in owners(value))
+    return is_of_job and (bool(finalizers(value)) or not has_ended(value))
 
 
 def _is_moved(write: Write) -> bool:
     """Whether an update changes the entries of its object in the indexes."""
     old, new = write.old, write.new
-    return new is not None and (owners(old) != owners(new) or node_of(old) != node_of(new))
+    if old is None or new is None:
+        return False
+    has_settled = _is_unsettled(write.kind, old) != _is_unsettled(write.kind, new)
+    return has_settled or owners(old) != owners(new) or node_of(old) != node_of(new)
 
 
 class Objects:
@@ -159,6 +173,12 @@ class Objects:
     def controlled(self, kind: str, owner: str) -> list[Object]:
         """Return the objects of a kind that the owner with a UID controls."""
         return [value for value in self._select(kind, OF, owner) if controller(value) == owner]
+
+    def unsettled_pods(self, job: str) -> list[Object]:
+        """Return the pods of the Job with a UID that run or have a finalizer."""
+        self._store.require("pods", OF, job)
+        pods = self._read("pods", self._store.index.get(("pods", UNSETTLED, job), ()))
+        return [pod for pod in pods if controller(pod) == job and _is_unsettled("pods", pod)]
 
     def dependents(self, owner: str) -> list[Object]:
         """Return the objects of all kinds that name the owner with a UID."""

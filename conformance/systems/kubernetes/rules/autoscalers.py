@@ -3,14 +3,25 @@
 from __future__ import annotations
 
 from fractions import Fraction
+from functools import partial
 from math import ceil, floor, inf
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, has, is_active, labels
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    amount,
+    at,
+    has,
+    is_active,
+    labels,
+    name,
+    namespace,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
 AUTOSCALER, AUTOSCALERS = "horizontal-pod-autoscaler", "horizontalpodautoscalers"
 WEB = {"app": "web"}
@@ -18,21 +29,31 @@ USAGE = "kubeproof.io/usage"
 PERIOD_S, TOLERANCE = 15, Fraction(1, 10)
 """The defaults of --horizontal-pod-autoscaler-sync-period and --horizontal-pod-autoscaler-tolerance."""
 DOWN_WINDOW_S = 300
+PAGE = "concepts/workloads/autoscaling/horizontal-pod-autoscale/"
+on_scaling = partial(on, "replicasets", by=AUTOSCALER, reads=AUTOSCALERS, needs=SCRIPT)
+"""Only a script has its metrics in annotations, and only there does the controller never lose the memory of its windows."""
 
 
-@on("replicasets")
+@on(WRITE, by=AUTOSCALER, when=UPDATES, reads=AUTOSCALERS, source=PAGE + "#implicit-maintenance-mode-deactivation")
 def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
-    """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone."""
-    if write.actor != AUTOSCALER:
+    """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone.
+    Otherwise costs or availability are unbounded."""
+    target, replicas = write.value, size(write.new)
+    if replicas == size(write.old):
         return None
-    specs = [found["spec"] for state in history.recent() for found in state.all(AUTOSCALERS)]
-    return size(write.old) > 0 and any(spec["minReplicas"] <= size(write.new) <= spec["maxReplicas"] for spec in specs)
+    specs = [found["spec"] for state in history.recent(AUTOSCALERS) for found in state.all(AUTOSCALERS, namespace(target))]
+    ranges = [
+        (spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"]["name"] == name(target)
+    ]
+    if not ranges:
+        return Violation("an autoscaler with this target", "none")
+    if min(ranges)[0] and not any(map(size, history.versions(write.kind, uid(target))[:-1])):
+        return Violation("to stay at 0 replicas", replicas)
+    return expect(any(least <= replicas <= most for least, most in ranges), "{} to {} replicas".format(*ranges[0]), replicas)
 
 
 def _decided(write: Write, history: History) -> Object | None:
     """Return the specification of the autoscaler that has scaled by its metrics, and not to get within its range."""
-    if write.actor != AUTOSCALER:
-        return None
     spec: Object = history.objects.all(AUTOSCALERS)[0]["spec"]
     return spec if spec["minReplicas"] <= size(write.old) <= spec["maxReplicas"] else None
 
@@ -67,19 +88,20 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
     for autoscaler in objects.all(AUTOSCALERS):
         for metric in autoscaler["spec"]["metrics"]:
             source = metric[metric["type"][0].lower() + metric["type"][1:]]
-            name, target = source.get("name") or source["metric"]["name"], source["target"]
+            its_name, target = source.get("name") or source["metric"]["name"], source["target"]
             if metric["type"] == "External":
-                usage = _usage(autoscaler, name)
+                usage = _usage(autoscaler, its_name)
                 needs.append((inf if is_down else 0) if usage is None else usage / amount(target["averageValue"]))
             else:
                 pods = [pod for pod in objects.all("pods") if is_active(pod) and labels(pod) == WEB]
-                needs.append(sum(_share(pod, name, source, is_down=is_down) for pod in pods))
+                needs.append(sum(_share(pod, its_name, source, is_down=is_down) for pod in pods))
     return max(needs, default=0)
 
 
-@on("replicasets")
+@on_scaling(source=PAGE + "#algorithm-details")
 def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
-    """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window."""
+    """An autoscaler scales only beyond its tolerance, and no further than the load has required during its whole window.
+    Otherwise the replicas flap."""
     if (spec := _decided(write, history)) is None:
         return None
     old, new = size(write.old), size(write.new)
@@ -92,20 +114,23 @@ def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
     ended = [state for state, time in ((history.state(n), w.time) for n, w in enumerate(history.writes)) if time > since]
     needs = [_needed(state, is_down=is_down) for state in (*ended, history.before) if state.all(AUTOSCALERS)]
     if is_down:
-        return all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
+        is_justified = all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
+        return expect(is_justified, f"replicas for a load of {float(max(needs)):.1f}", f"{new} after {old}")
     # Without a behavior, Kubernetes also scales up to the highest need of the window (stabilizeRecommendation).
     least, latest = (min(needs), needs[-1]) if "behavior" in spec else (max(needs), max(needs))
-    return new < least + 1 and latest > old * (1 + TOLERANCE)
+    is_justified = new < least + 1 and latest > old * (1 + TOLERANCE)
+    return expect(is_justified, f"replicas for a load of {float(least):.1f}", f"{new} after {old}")
 
 
-@on("replicasets")
+@on_scaling(source=PAGE + "#scaling-policies")
 def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
-    """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles."""
+    """Within the period of a policy, an autoscaler adds or removes no more pods than it allows. By default it at most doubles.
+    Otherwise a spike overwhelms the cluster."""
     if (spec := _decided(write, history)) is None:
         return None
     old, new = size(write.old), size(write.new)
     if "behavior" not in spec:
-        return new <= max(2 * old, 4)
+        return expect(new <= max(2 * old, 4), f"at most {max(2 * old, 4)} replicas", new)
     rules, allowed = spec["behavior"]["scaleDown" if new < old else "scaleUp"], []
     for policy in rules["policies"]:
         since = history.now - policy["periodSeconds"]
@@ -116,14 +141,17 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
         )
         step = policy["value"] if policy["type"] == "Pods" else Fraction(first * policy["value"], 100)
         allowed.append(floor(first - step) <= new <= ceil(first + step))
-    return {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]
+    is_allowed = {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]
+    return expect(is_allowed, f"a step within {rules}", f"{new} replicas after {old}")
 
 
-@converged()
-def autoscalers_respond(history: History) -> bool:
-    """Without windows and policies, a workload follows a load that needs clearly more or fewer pods than it has."""
+@converged(AUTOSCALERS, "pods", needs=SCRIPT, source=PAGE + "#algorithm-details")
+def autoscalers_respond(history: History) -> Finding:
+    """Without windows and policies, a workload follows a load that needs clearly more or fewer pods than it has.
+    Otherwise it is overloaded, or idle."""
     objects = history.objects
     pods = sum(is_active(pod) and labels(pod) == WEB for pod in objects.all("pods"))
     least, most = (_needed(objects, is_down=is_down) for is_down in (False, True))
     replicas = size(objects.all("replicasets")[0])
-    return (least <= pods + 1 or replicas == ceil(least)) and (most >= pods - 1.5 or replicas == ceil(most))
+    wanted = ceil(least) if least > pods + 1 else ceil(most) if most < pods - 1.5 else replicas
+    return expect(replicas == wanted, f"{wanted} replicas", replicas, objects.all("replicasets")[0])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -20,10 +19,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, converged, on
-from kubeproof.impl.client import view
-from kubeproof.impl.client.requests import PODS
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, Write
+from kubeproof.conformance.systems.kubernetes.rules.ownership import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.rules.rule import CACHES, SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
 MANAGER = "kube-controller-manager"
 BYSTANDER = {"annotations": {"example.com/bystander": "yes"}}
@@ -40,10 +38,10 @@ def _has_list(value: Any) -> bool:
     return isinstance(value, list) or (isinstance(value, dict) and any(map(_has_list, value.values())))
 
 
-@on(WRITE)
+@on(WRITE, needs=SCRIPT, source="reference/using-api/api-concepts/#patch-and-apply")
 def writes_are_conditional(write: Write, _history: History) -> Finding:
-    """A controller names the UID of an object that it changes or deletes, so that it spares a namesake. If it replaces the
-    object or one of its lists, it names the version, so that it undoes no other write."""
+    """A controller names the UID of an object that it changes or deletes, and the version if it replaces the object or
+    one of its lists. Many controllers of Kubernetes do not. Otherwise it may hit a namesake, or undo another write."""
     request = write.request
     if not _is_of_controller(write) or write.old is None or name(write.old) not in request.path.split("/"):
         return None
@@ -52,9 +50,8 @@ def writes_are_conditional(write: Write, _history: History) -> Finding:
     replaces_list = (
         _has_list(body) if "/merge-patch" in request.headers["content-type"] else at(body, "spec", "taints") is not None
     )
-    if request.method == "PUT" or replaces_list:
-        return "resourceVersion" in given
-    return "uid" in given
+    wanted = "resourceVersion" if request.method == "PUT" or replaces_list else "uid"
+    return expect(wanted in given, f"a {wanted} in the request", "none")
 
 
 def _foreign(value: Object | None) -> set[str]:
@@ -62,37 +59,43 @@ def _foreign(value: Object | None) -> set[str]:
     return {key for key in (*keys, *[owner["apiVersion"] for owner in owners(value)]) if key.startswith(FOREIGN)}
 
 
-@on(WRITE)
+@on(WRITE, needs=SCRIPT, source="concepts/architecture/controller/#design")
 def what_is_foreign_stays(write: Write, _history: History) -> Finding:
-    """A controller leaves alone the objects, finalizers, labels, taints and owners that are none of its business."""
+    """A controller leaves alone the objects, finalizers, labels, taints and owners that a script marks as none of its
+    business. Otherwise it undoes the work of others."""
     if not _is_of_controller(write):
         return None
-    is_bystander = BYSTANDER["annotations"].keys() & (at(write.old, "metadata", "annotations") or ())
-    return not is_bystander and (write.new is None or _foreign(write.old) <= _foreign(write.new))
+    if BYSTANDER["annotations"].keys() & (at(write.old, "metadata", "annotations") or ()):
+        return Violation("no write to a bystander", write.request.method)
+    lost = _foreign(write.old) - _foreign(write.value)
+    return expect(not lost, f"to keep {', '.join(sorted(lost))}", "its removal")
 
 
-@on("pods")
+@on("pods", by=WORKLOADS, when=(CREATES, DELETES), source="concepts/overview/working-with-objects/owners-dependents/")
 def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
     """A workload controls the pods that it creates, and waits for them in a foreground deletion. It deletes only pods that
-    have had a controller, and leaves them their grace period."""
-    if not _is_of_controller(write):
-        return None
+    have had a controller, and leaves them their grace period. Otherwise pods are leaked, or killed."""
+    pod = write.value
     if write.creates:
-        return [(owner.get("controller"), owner.get("blockOwnerDeletion")) for owner in owners(write.new)] == [(True, True)]
-    if not write.deletes:
-        return None
-    is_graceful = has_ended(write.value) or not node_of(write.old) or at(write.new, "metadata", "deletionGracePeriodSeconds")
-    return bool(is_graceful) and any(map(controller, history.versions("pods", uid(write.value))))
+        is_owned = any(owner.get("controller") and owner.get("blockOwnerDeletion") for owner in owners(pod))
+        return expect(is_owned, "an owner with controller and blockOwnerDeletion", owners(pod))
+    versions = history.versions("pods", uid(pod))
+    if not any(map(controller, versions)):
+        return Violation("a pod with a controller", "one without")
+    # The API server gives no grace period to a pod that it has read as ended or unbound.
+    wanted_s = 0 if has_ended(pod) or not all(map(node_of, versions)) else pod["spec"].get("terminationGracePeriodSeconds", 0)
+    grace_s = at(write.new, "metadata", "deletionGracePeriodSeconds") or 0
+    return expect(grace_s >= wanted_s, f"a grace period of {wanted_s} s", f"{grace_s} s")
 
 
-def _places(pod: Object) -> list[tuple[view.Index, Hashable]]:
-    """Return where the indexes of a cache must have a pod."""
+def _entries(pod: Object) -> list[tuple[str, Any]]:
+    """Return the indexes of a cache that must have a pod, each with the value."""
     return [
-        (view.by_namespace, namespace(pod)),
-        (view.by_node, node_of(pod)),
-        (view.by_controller, controller(pod) or ("", namespace(pod))),
-        *[(view.by_owner, owner["uid"]) for owner in owners(pod)],
-        *[(view.by_label, (namespace(pod), *label)) for label in labels(pod).items()],
+        ("by_namespace", namespace(pod)),
+        ("by_node", node_of(pod)),
+        ("by_controller", controller(pod) or ("", namespace(pod))),
+        *[("by_owner", owner["uid"]) for owner in owners(pod)],
+        *[("by_label", (namespace(pod), *label)) for label in labels(pod).items()],
     ]
 
 
@@ -100,14 +103,19 @@ def _versions(pods: list[Object]) -> list[str]:
     return sorted(pod["metadata"]["resourceVersion"] for pod in pods)
 
 
-@converged()
-def caches_equal_the_store(history: History) -> bool:
-    """The cache of the controllers has the present version of each pod and no other, and so have its indexes."""
+@converged("pods", needs=(CACHES, SCRIPT), source="reference/using-api/api-concepts/#efficient-detection-of-changes")
+def caches_equal_the_store(history: History) -> Finding:
+    """The cache of the controllers has the present version of each pod and no other, and so have its indexes. Otherwise they
+    act on pods that are not there."""
+    from kubeproof.impl.client import requests, view
+
     cache, pods = history.views[MANAGER], history.objects.all("pods")
-    ever = {place for write in history.writes if write.kind == "pods" for place in _places(write.value)}
-    return _versions(cache.all(PODS)) == _versions(pods) and all(
-        _versions(cache.select(PODS, *place)) == _versions([pod for pod in pods if place in _places(pod)]) for place in ever
-    )
+    for index, value in {entry: None for write in history.writes if write.kind == "pods" for entry in _entries(write.value)}:
+        stored = _versions([pod for pod in pods if (index, value) in _entries(pod)])
+        if (cached := _versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:
+            return Violation(f"the versions {stored} {index} {value}", cached)
+    cached = _versions(cache.all(requests.PODS))
+    return expect(cached == _versions(pods), f"the versions {_versions(pods)}", cached)
 
 
 CONDUCT = writes_are_conditional, what_is_foreign_stays

@@ -1,7 +1,13 @@
-"""Rules about Jobs and CronJobs."""
+"""Rules about Jobs and CronJobs.
+
+What a Job has achieved is read from its status, and from the pods that it has yet to count. So these rules need no memory of
+removed pods, and `jobs_end_as_counted` checks each change of the counts.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -15,266 +21,401 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_active,
     is_deleted,
     items,
-    labels,
     name,
     seconds,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, converged, expect, on
 
 JOBS, CRON_JOBS = "job-controller", "cronjob-controller"
-INDEX = "batch.kubernetes.io/job-completion-index"
-TRACKING = "batch.kubernetes.io/job-tracking"
+INDEX, FAILURES = "batch.kubernetes.io/job-completion-index", "batch.kubernetes.io/job-index-failure-count"
+TRACKING, SCHEDULED = "batch.kubernetes.io/job-tracking", "batch.kubernetes.io/cronjob-scheduled-timestamp"
+TARGETS = {"Failed": "FailureTarget", "Complete": "SuccessCriteriaMet"}
+"""The conditions that end a Job, and those that announce them."""
+LONG_PASS = 20
+"""With so many recent creations the client's rate limit may have stretched a pass beyond the lag of a cache."""
+PAGE, CRON_PAGE = "concepts/workloads/controllers/job/", "concepts/workloads/controllers/cron-jobs/"
+on_start = partial(on, "pods", by=JOBS, when=CREATES, reads="jobs")
+on_status = partial(on, "jobs", by=JOBS, when=UPDATES, reads="pods")
 
 
-def _ever(history: History, job: str) -> list[Object]:
-    """Return the last state of each pod that a Job has ever had."""
-    pods = [write.value for write in history.writes if write.kind == "pods" and controller(write.value) == job]
-    return [*{uid(pod): pod for pod in pods}.values()]
+def _number(pod: Object, annotation: str) -> int:
+    text = at(pod, "metadata", "annotations", annotation) or ""
+    return int(text) if text.isdecimal() else 0
 
 
-def _tracked(writes: list[Write], job: str) -> list[Object]:
-    """Return the last state in which each pod of a Job had its finalizer. One that was dismissed while it ran does not count."""
-    found = [write for write in writes if write.kind == "pods" and controller(write.value) == job]
-    last = {uid(write.value): write.value for write in found if write.creates or TRACKING in finalizers(write.old)}
-    return [pod for pod in last.values() if TRACKING in finalizers(pod) or not is_active(pod)]
+def _index_of(pod: Object) -> int:
+    """Return the index of a pod. A set of indexes is a number with one bit for each, since a Job may have 100,000."""
+    return 1 << _number(pod, INDEX)
 
 
-def _failures(job: Object, pods: list[Object]) -> list[Object]:
-    """Return the pods that have failed. Unless the replacement policy waits for that, so have those that are terminating."""
-    waits = job["spec"]["podReplacementPolicy"] == "Failed"
-    return _in_phase(pods, "Failed") + [pod for pod in pods if not waits and is_deleted(pod) and not has_ended(pod)]
+def _parse_indexes(text: str | None) -> int:
+    spans = [part.split("-") for part in (text or "").split(",") if part]
+    return sum((2 << int(span[-1])) - (1 << int(span[0])) for span in spans)
 
 
-def _in_phase(pods: list[Object], phase: str) -> list[Object]:
-    return [pod for pod in pods if at(pod, "status", "phase") == phase]
+def _is_indexed(job: Object) -> bool:
+    return bool(job["spec"].get("completionMode") == "Indexed")
 
 
-def _is_finished(job: Object) -> bool:
-    return has(job, "Complete") or has(job, "Failed")
+def _occupies(job: Object, pod: Object) -> bool:
+    """Whether a pod holds its slot. Unless the Job waits for its end, a terminating pod has failed and is replaced."""
+    waits = job["spec"].get("podReplacementPolicy") == "Failed" or "podFailurePolicy" in job["spec"]
+    return not has_ended(pod) and (waits or not is_deleted(pod))
 
 
-def _started(write: Write, history: History) -> list[Object]:
-    """Return the versions of the Job that has created a pod by this write. There are none for other writes."""
-    return history.versions("jobs", controller(write.value)) if write.actor == JOBS and write.creates else []
-
-
-@on("pods")
-def parallelism_is_kept(write: Write, history: History) -> Finding:
-    """A Job that is not suspended runs at most `parallelism` pods. With the policy Failed, terminating pods count, too."""
-    if not (versions := _started(write, history)):
-        return None
-    waits = versions[0]["spec"]["podReplacementPolicy"] == "Failed"
-    pods = history.objects.controlled("pods", uid(versions[0]))
-    running = sum(not has_ended(pod) if waits else is_active(pod) for pod in pods)
-    return any(running <= job["spec"]["parallelism"] and not job["spec"]["suspend"] for job in versions)
-
-
-@on("pods")
-def completions_not_exceeded(write: Write, history: History) -> Finding:
-    """A Job starts no pod for a completion or an index that another pod works on or has done."""
-    if not (versions := _started(write, history)):
-        return None
-    pods, completions = _tracked(history.writes, uid(versions[0])), versions[0]["spec"].get("completions")
-    if completions is None:
-        return not _in_phase(_tracked(history.writes[: history.observed], uid(versions[0])), "Succeeded")
-    waits = versions[0]["spec"]["podReplacementPolicy"] == "Failed"
-    present = history.objects.controlled("pods", uid(versions[0]))
-    useful = [pod for pod in present if (not has_ended(pod) if waits else is_active(pod))] + _in_phase(pods, "Succeeded")
-    indexes = [int(labels(pod)[INDEX]) for pod in useful if INDEX in labels(pod)]
-    return len(useful) <= completions and len(indexes) == len({*indexes}) and max(indexes, default=0) < completions
-
-
-@on("pods")
-def backoff_limit_is_kept(write: Write, history: History) -> Finding:
-    """A Job starts no pod after more failures than backoffLimit, or than backoffLimitPerIndex of the same index."""
-    if not (versions := _started(write, history)):
-        return None
-    spec, failed = versions[0]["spec"], _in_phase(history.oldest.controlled("pods", uid(versions[0])), "Failed")
-    of_index = [pod for pod in failed if labels(pod).get(INDEX) == labels(write.value).get(INDEX)]
-    return bool(len(failed) <= spec["backoffLimit"] and len(of_index) <= spec.get("backoffLimitPerIndex", len(failed)))
-
-
-@on("jobs")
-def jobs_end_as_counted(write: Write, history: History) -> Finding:
-    """A Job finishes when no pod runs and each success is counted once. It is complete only with enough successes."""
-    job = write.value
-    if write.old is None or _is_finished(write.old) or not _is_finished(job):
-        return None
-    pods, spec, status = _ever(history, uid(job)), job["spec"], job["status"]
-    succeeded, failed = len(_in_phase(pods, "Succeeded")), len(_in_phase(pods, "Failed"))
-    is_counted = status.get("succeeded", 0) == succeeded and status.get("failed", 0) <= failed and all(map(has_ended, pods))
-    if has(job, "Complete"):
-        return is_counted and (succeeded >= spec.get("completions", 1) or "successPolicy" in spec)
-    has_reason = spec.keys() & {"activeDeadlineSeconds", "podFailurePolicy", "backoffLimitPerIndex"}
-    return is_counted and (bool(has_reason) or failed == status.get("failed", 0) > spec["backoffLimit"])
-
-
-def _action(job: Object, pod: Object) -> str:
-    """Return the action of the first rule of the podFailurePolicy that the exit code of a failed pod matches."""
-    codes = {
-        status["name"]: at(status, "state", "terminated", "exitCode") for status in items(pod, "status", "containerStatuses")
-    }
+def _outcome(job: Object, pod: Object) -> str:
+    """Return "Succeeded", "" while a pod runs, or the action of the first rule of the podFailurePolicy that matches it."""
+    if at(pod, "status", "phase") == "Succeeded":
+        return "Succeeded"
+    if _occupies(job, pod):
+        return ""
+    codes = {status["name"]: at(status, "state", "terminated", "exitCode") for status in _statuses(pod)}
     for rule in items(job, "spec", "podFailurePolicy", "rules"):
-        if any(has(pod, pattern["type"]) for pattern in items(rule, "onPodConditions")):
+        if any(condition(pod, wanted["type"]).get("status") == wanted["status"] for wanted in items(rule, "onPodConditions")):
             return str(rule["action"])
-        wanted = rule.get("onExitCodes", {"containerName": ""})
-        relevant = [code for container, code in codes.items() if code and wanted.get("containerName", container) == container]
-        if any((code in wanted["values"]) == (wanted["operator"] == "In") for code in relevant):
-            return str(rule["action"])
+        if wanted := rule.get("onExitCodes"):
+            relevant = [code for container, code in codes.items() if code and wanted.get("containerName") in (None, container)]
+            if any((code in wanted["values"]) == (wanted["operator"] == "In") for code in relevant):
+                return str(rule["action"])
     return "Count"
 
 
-def _lost_indexes(job: Object, pods: list[Object]) -> set[str]:
-    """Return the indexes that have failed for good."""
-    failures = [(labels(pod).get(INDEX, ""), _action(job, pod)) for pod in _failures(job, pods)]
-    limit = job["spec"].get("backoffLimitPerIndex", inf)
-    return {index for index, action in failures if action == "FailIndex" or failures.count((index, "Count")) > limit}
+def _statuses(pod: Object) -> list[Object]:
+    return items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
 
 
-def _verdicts(job: Object, pods: list[Object], now: float) -> set[str]:
-    """Return the conditions with which a Job may end after these pods. Lists of indexes have no ranges."""
-    spec, succeeded, lost = job["spec"], _in_phase(pods, "Succeeded"), _lost_indexes(job, pods)
-    actions = [_action(job, pod) for pod in _failures(job, pods)]
-    started = seconds(job["status"]["startTime"]) if "startTime" in job["status"] and not spec["suspend"] else now
-    has_failed = (
-        "FailJob" in actions
-        or len(actions) - actions.count("Ignore") > spec["backoffLimit"]
-        or now - started >= spec.get("activeDeadlineSeconds", inf)
-        or len(lost) > spec.get("maxFailedIndexes", inf)
-        or bool(lost and len(lost) + len(succeeded) >= spec["completions"])
+def _uncounted(job: Object | None, end: str) -> set[str]:
+    return {*items(job, "status", "uncountedTerminatedPods", end)}
+
+
+def _count(job: Object | None, end: str) -> int:
+    """Return how many pods have "succeeded" or "failed" according to the status of a Job."""
+    return (at(job, "status", end) or 0) + len(_uncounted(job, end))
+
+
+def _is_finished(job: Object | None) -> bool:
+    return has(job, "Complete") or has(job, "Failed")
+
+
+def _decisions(job: Object | None) -> set[str]:
+    return {end for end, target in TARGETS.items() if has(job, end) or has(job, target)}
+
+
+class _Progress:
+    """The successes and failures in the status of a Job, with those of the pods that still have its finalizer."""
+
+    def __init__(self, job: Object, pods: list[Object]) -> None:
+        self.job = job
+        self.running = [pod for pod in pods if not has_ended(pod)]
+        self.done = _parse_indexes(at(job, "status", "completedIndexes"))
+        self.lost = _parse_indexes(at(job, "status", "failedIndexes"))
+        self.is_fatal = False
+        spec, succeeded, failed = job["spec"], set(), set()
+        for pod in pods:
+            outcome = _outcome(job, pod) if TRACKING in finalizers(pod) else ""
+            if outcome == "Succeeded":
+                succeeded.add(uid(pod))
+                self.done |= _index_of(pod)
+            elif outcome not in ("", "Ignore"):
+                failed.add(uid(pod))
+                self.is_fatal |= outcome == "FailJob"
+                if outcome == "FailIndex" or _number(pod, FAILURES) >= spec.get("backoffLimitPerIndex", inf):
+                    self.lost |= _index_of(pod)
+        self.failed = _count(job, "failed") + len(failed - _uncounted(job, "failed"))
+        self.succeeded = _count(job, "succeeded") + len(succeeded - _uncounted(job, "succeeded"))
+        if _is_indexed(job):
+            self.done &= (1 << spec["completions"]) - 1
+            self.succeeded = self.done.bit_count()
+
+    def __str__(self) -> str:
+        return f"{self.succeeded} succeeded and {self.failed} failed pods"
+
+    def find_ends(self, now: float) -> set[str]:
+        """Return the conditions with which the Job may end."""
+        spec, start, lost = self.job["spec"], at(self.job, "status", "startTime"), self.lost.bit_count()
+        restarts = {uid(pod): sum(status.get("restartCount", 0) for status in _statuses(pod)) for pod in self.running}
+        restarts_count = at(spec, "template", "spec", "restartPolicy") == "OnFailure"
+        has_failed = (
+            self.is_fatal
+            or self.failed > spec.get("backoffLimit", inf)
+            or (restarts_count and sum(restarts.values()) >= max(1, spec.get("backoffLimit", inf)))
+            or (start and not spec.get("suspend") and now >= seconds(start) + spec.get("activeDeadlineSeconds", inf))
+            or lost > spec.get("maxFailedIndexes", inf)
+            or (lost and lost + self.succeeded >= spec["completions"])
+        )
+        has_succeeded = self.succeeded >= spec.get("completions", 1)
+        for rule in items(spec, "successPolicy", "rules"):
+            wanted = _parse_indexes(rule.get("succeededIndexes")) or self.done
+            has_succeeded |= (wanted & self.done).bit_count() >= rule.get("succeededCount", wanted.bit_count())
+        return {end for end, is_so in (("Failed", has_failed), ("Complete", has_succeeded)) if is_so}
+
+
+def _tracked(history: History, job: str) -> set[str]:
+    return {uid(pod) for pod in history.objects.unsettled_pods(job) if TRACKING in finalizers(pod)}
+
+
+def _least_progress(history: History, job: Object) -> _Progress:
+    """Return the progress that the controller must have observed."""
+    tracked = _tracked(history, uid(job))
+    return _Progress(job, [pod for pod in history.oldest.unsettled_pods(uid(job)) if has_ended(pod) and uid(pod) in tracked])
+
+
+def _most_progress(history: History, job: Object, without: Object | None = None) -> _Progress:
+    """Return the progress that the controller may have observed. It knows which finalizers it has removed."""
+    tracked, pods = _tracked(history, uid(job)), history.controlled_versions("pods", uid(job))[::-1]
+    return _Progress(
+        job, [pod for pod in pods if pod is not without and (uid(pod) in tracked or TRACKING not in finalizers(pod))]
     )
-    has_succeeded = len(succeeded) >= spec.get("completions", 1)
-    for rule in items(spec, "successPolicy", "rules"):
-        wanted = rule["succeededIndexes"].split(",")
-        has_succeeded |= sum(labels(pod)[INDEX] in wanted for pod in succeeded) >= rule.get("succeededCount", len(wanted))
-    return {verdict for verdict, is_so in (("Failed", has_failed), ("Complete", has_succeeded)) if is_so}
 
 
-@on("jobs")
-def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
-    """A Job fails or succeeds only as its limits, its deadline and its policies say."""
-    targets = ("FailureTarget", "Failed"), ("SuccessCriteriaMet", "Complete")
-    new = {verdict for target, verdict in targets if has(write.new, target) and not has(write.old, target)}
-    return new <= _verdicts(write.value, _tracked(history.writes, uid(write.value)), history.now) if new else None
-
-
-@on("pods")
-def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
-    """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index."""
-    if not (versions := _started(write, history)):
-        return None
-    job, pods = versions[0], _tracked(history.writes[: history.observed], uid(versions[0]))
-    return not _verdicts(job, pods, history.now) and labels(write.value).get(INDEX) not in _lost_indexes(job, pods)
-
-
-@on("pods")
-def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
-    """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod."""
-    if write.actor != JOBS or not write.deletes:
-        return None
+def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Finding]) -> Finding:
+    """Check a new pod against each version of its Job that the controller may have had, with the pods that it knows."""
     owner = controller(write.value)
-    left = sum(map(is_active, history.objects.controlled("pods", owner)))
-    # What it has done to running pods is no reason.
-    others = [other for other in history.writes if other.actor != JOBS or not other.old or not is_active(other.old)]
-    pods, is_dismissed = _tracked(others, owner), TRACKING not in finalizers(write.old)
-    return any(
-        (is_dismissed and (job["spec"]["suspend"] or left >= job["spec"]["parallelism"])) or _verdicts(job, pods, history.now)
-        for job in history.versions("jobs", owner)
-    )
+    versions, pods = history.versions("jobs", owner), history.objects.unsettled_pods(owner)
+    # Only the first write of a pass changes these counts, and it proves which version was cached.
+    counts = [(at(job, "status", "active"), at(job, "status", "ready")) for job in versions]
+    versions = versions[max((n for n in range(len(counts) - 1) if counts[n] != counts[n + 1]), default=0) :]
+    if not versions or any(check(job, pods) for job in versions):
+        return True if versions else None
+    arrivals = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
+    unknown = {uid(other.value) for other in arrivals if not (other.creates and other.actor == JOBS and other.is_acknowledged)}
+    if len(versions) == 1 and len(arrivals) >= LONG_PASS:
+        return None
+    findings = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
+    return any(findings) or findings[-1]
 
 
-@converged()
-def jobs_count_each_pod_once(history: History) -> bool:
-    """A Job has counted each success once. Until its limits decide its end it has counted each failure once, and afterwards it
-    runs nothing."""
-    for job in history.objects.all("jobs"):
-        pods, status = _tracked(history.writes, uid(job)), job["status"]
-        uncounted = {end: len(items(status, "uncountedTerminatedPods", end)) for end in ("succeeded", "failed")}
-        if status.get("succeeded", 0) + uncounted["succeeded"] != len(_in_phase(pods, "Succeeded")):
-            return False
-        present = history.objects.controlled("pods", uid(job))
-        if has(job, "FailureTarget") or has(job, "SuccessCriteriaMet"):
-            if any(map(is_active, present)) or (_is_finished(job) and not all(map(has_ended, present))):
-                return False
-            continue
-        # With a limit for each index, a failure is counted when its successor exists.
-        failed = [pod for pod in _failures(job, pods) if _action(job, pod) != "Ignore"]
-        waiting = [pod for pod in failed if TRACKING in finalizers(pod)]
-        is_counted = len(failed) - len(waiting) <= status.get("failed", 0) + uncounted["failed"] <= len(failed)
-        if not is_counted or "Failed" in _verdicts(job, pods, history.now):
-            return False
+@on_start(source=PAGE + "#controlling-parallelism")
+def parallelism_is_kept(write: Write, history: History) -> Finding:
+    """A Job that is not suspended runs at most `parallelism` pods. With the policy Failed, terminating pods count, too.
+    Otherwise it takes more capacity than it was given."""
+
+    def check(job: Object, pods: list[Object]) -> Finding:
+        running, most = sum(_occupies(job, pod) for pod in pods), job["spec"].get("parallelism", 1)
+        if job["spec"].get("suspend"):
+            return Violation("no new pod while it is suspended", name(write.value), job)
+        return expect(running <= most, f"at most {most} running pods", running, job)
+
+    return _check_start(write, history, check)
+
+
+@on_start(source=PAGE + "#completion-mode")
+def completions_not_exceeded(write: Write, history: History) -> Finding:
+    """A Job starts no pod for a completion or an index that another pod works on or has done. Otherwise work is done twice."""
+
+    def check(job: Object, pods: list[Object]) -> Finding:
+        completions = job["spec"].get("completions")
+        if completions is None:
+            return expect(not _least_progress(history, job).succeeded, "no new pod after a success", name(write.value), job)
+        progress, running = _Progress(job, pods), [pod for pod in pods if _occupies(job, pod)]
+        if not _is_indexed(job):
+            total = len(running) + progress.succeeded
+            return expect(total <= completions, f"at most {completions} running or succeeded pods", total, job)
+        index = _number(write.value, INDEX)
+        is_taken = progress.done & _index_of(write.value) or sum(_number(pod, INDEX) == index for pod in running) > 1
+        return expect(index < completions and not is_taken, f"a free index below {completions}", index, job)
+
+    return _check_start(write, history, check)
+
+
+@on_start(source=PAGE + "#pod-backoff-failure-policy")
+def backoff_limit_is_kept(write: Write, history: History) -> Finding:
+    """A Job starts no pod after more failures than backoffLimit, or than backoffLimitPerIndex of the same index. Otherwise
+    hopeless work is repeated."""
+
+    def check(job: Object, _pods: list[Object]) -> Finding:
+        failed, limit = _least_progress(history, job).failed, job["spec"].get("backoffLimit", inf)
+        if failed <= limit:
+            failed, limit = _number(write.value, FAILURES), job["spec"].get("backoffLimitPerIndex", inf)
+        return expect(failed <= limit, f"at most {limit} failures before a new pod", failed, job)
+
+    return _check_start(write, history, check)
+
+
+@on_start(source=PAGE + "#job-termination-and-cleanup")
+def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
+    """A Job starts no pod when its limits, its deadline or its policies have decided its end, or that of the pod's index.
+    Otherwise these limit nothing."""
+
+    def check(job: Object, _pods: list[Object]) -> Finding:
+        progress = _least_progress(history, job)
+        if ends := _decisions(job) or progress.find_ends(history.now - history.skew_s):
+            return Violation(f"the condition {min(ends)} with {progress}", "a new pod", job)
+        return expect(not progress.lost & _index_of(write.value), "no pod for a failed index", _number(write.value, INDEX), job)
+
+    return _check_start(write, history, check)
+
+
+@on_status(source=PAGE + "#job-tracking-with-finalizers")
+def jobs_end_as_counted(write: Write, history: History) -> Finding:
+    """A Job counts only pods that have ended, each once, and finishes when no pod is active. Otherwise it ends with work
+    undone."""
+    old, job = write.old, write.value
+    if _is_finished(job) and not _is_finished(old):
+        observed = {uid(pod) for pod in history.oldest.unsettled_pods(uid(job))}
+        active = [name(pod) for pod in history.objects.unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
+        if active:
+            return Violation("no active pod at its end", ", ".join(active))
+    done = _parse_indexes(at(job, "status", "completedIndexes"))
+    for end in "succeeded", "failed":
+        pods = [history.objects.with_uid("pods", its_uid) for its_uid in _uncounted(job, end) - _uncounted(old, end)]
+        ended = sum(is_deleted(pod) or at(pod, "status", "phase") == end.title() for pod in pods)
+        total = done.bit_count() if end == "succeeded" and _is_indexed(job) else _count(old, end) + ended
+        if _count(job, end) != total:
+            return Violation(f"{total} {end} pods", _count(job, end))
     return True
 
 
-@converged()
-def jobs_end(history: History) -> bool:
-    """Each Job has finished, and has removed its finalizer from all pods."""
-    return all(map(_is_finished, history.objects.all("jobs"))) and not any(map(finalizers, history.objects.all("pods")))
-
-
-@on("jobs")
-def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
-    """A Job is deleted no earlier than ttlSecondsAfterFinished after its end."""
-    if write.actor != "ttl-after-finished-controller" or not write.deletes:
+@on_status(source=PAGE + "#terminal-job-conditions")
+def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
+    """A Job fails or succeeds only as its limits, its deadline and its policies say. Otherwise its result is wrong."""
+    new = _decisions(write.new) - _decisions(write.old)
+    if not new:
         return None
-    jobs = [job for state in history.fresh() if (job := state.with_uid("jobs", uid(write.value))) and _is_finished(job)]
-    ends = [
-        (condition(job, "Complete") or condition(job, "Failed"), job["spec"].get("ttlSecondsAfterFinished", inf)) for job in jobs
+    progress = _most_progress(history, write.value)
+    return expect(new <= progress.find_ends(history.now + history.skew_s), f"a reason to be {min(new)}", progress)
+
+
+@on("pods", by=JOBS, when=DELETES, reads="jobs", source=PAGE + "#suspending-a-job")
+def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
+    """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod.
+    Otherwise work is lost, or the deletion counts as a failure."""
+    owner, is_dismissed = controller(write.value), TRACKING not in finalizers(write.old)
+    versions = history.versions("jobs", owner)
+    if not versions or any(_decisions(job) or (is_dismissed and job["spec"].get("suspend")) for job in versions):
+        return True if versions else None
+    deleted = {uid(other.value) for other in history.recent_writes("pods", owner) if other.actor == JOBS and other.deletes}
+    left = {uid(pod): pod for pod in history.controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted}
+    index = _number(write.value, INDEX)
+    for job in versions:
+        progress, completions = _most_progress(history, job, without=write.new), job["spec"].get("completions", inf)
+        is_spare = _is_indexed(job) and (index >= completions or any(_number(pod, INDEX) == index for pod in left.values()))
+        is_surplus = len(left) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
+        if (is_dismissed and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
+            return True
+    return Violation("a reason to delete a pod", f"{len(left)} other active, {progress}", versions[-1])
+
+
+@converged("jobs", "pods", needs=SCRIPT, source=PAGE + "#job-tracking-with-finalizers")
+def jobs_count_each_pod_once(history: History) -> Finding:
+    """A Job has counted each success once. Until its limits decide its end it has counted each failure once, and afterwards it
+    runs nothing. Otherwise work is repeated, or its limits are void."""
+    writes = [write for write in history.writes if write.kind == "pods" and (write.creates or TRACKING in finalizers(write.old))]
+    for job in history.objects.all("jobs"):
+        # Each pod counts as it was when it last had the finalizer. So one that was dismissed while it ran does not.
+        ever = {uid(write.value): write.value for write in writes if controller(write.value) == uid(job)}.values()
+        succeeded = sum(_outcome(job, pod) == "Succeeded" for pod in ever)
+        failed = sum(_outcome(job, pod) not in ("", "Succeeded", "Ignore") for pod in ever)
+        pods = history.objects.unsettled_pods(uid(job))
+        progress = _Progress(job, pods)
+        if _count(job, "succeeded") != succeeded or (progress.failed != failed and not _decisions(job)):
+            return Violation(f"{succeeded} succeeded and {failed} failed pods", progress, job)
+        if "Failed" in progress.find_ends(history.now) and not _decisions(job):
+            return Violation(f"its failure with {progress}", "no condition", job)
+        running = [name(pod) for pod in pods if (not has_ended(pod) if _is_finished(job) else is_active(pod))]
+        if running and _decisions(job):
+            return Violation("no running pod", ", ".join(running), job)
+    return True
+
+
+@converged("jobs", "pods", needs=SCRIPT, source=PAGE + "#terminal-job-conditions")
+def jobs_end(history: History) -> Finding:
+    """Each Job of a script has finished, and has removed its finalizer from all pods. Otherwise these cannot be deleted."""
+    left = [name(job) for job in history.objects.all("jobs") if not _is_finished(job)]
+    left += [name(pod) for pod in history.objects.all("pods") if finalizers(pod)]
+    return expect(not left, "no unfinished Job and no pod with a finalizer", ", ".join(left))
+
+
+@on("jobs", by="ttl-after-finished-controller", when=DELETES, source="concepts/workloads/controllers/ttlafterfinished/")
+def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
+    """A Job is deleted no earlier than ttlSecondsAfterFinished after its end. Otherwise its result and its logs are lost."""
+    end = next((condition(write.old, end)["lastTransitionTime"] for end in TARGETS if has(write.old, end)), None)
+    if end is None:
+        return Violation("a finished Job", "one that runs")
+    age_s, jobs = history.now - seconds(end), (state.with_uid("jobs", uid(write.value)) for state in history.fresh("jobs"))
+    has_expired = any(job and job["spec"].get("ttlSecondsAfterFinished", inf) <= age_s + history.skew_s for job in jobs)
+    lifetime_s = write.value["spec"].get("ttlSecondsAfterFinished", inf)
+    return expect(has_expired, f"{lifetime_s} s since its end", f"{age_s:.0f} s")
+
+
+def _scheduled(job: Object) -> float | None:
+    """Return the time for which a CronJob has started a Job. One that a user has made from it has none."""
+    time = at(job, "metadata", "annotations", SCHEDULED)
+    return seconds(time) if time else None
+
+
+def _last_scheduled(cron_job: Object) -> float:
+    return seconds(at(cron_job, "status", "lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
+
+
+def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Finding:
+    spec, last, late_s = cron_job["spec"], _last_scheduled(cron_job), history.now - due
+    if spec.get("suspend"):
+        return Violation("no new Job while it is suspended", name(job), cron_job)
+    if due <= last or not -history.skew_s <= late_s <= spec.get("startingDeadlineSeconds", inf) + history.skew_s:
+        return Violation("a Job for a new time, within its deadline", f"one for {late_s:.0f} s ago", cron_job)
+    # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
+    listed = {active.get("uid") for active in items(cron_job, "status", "active")}
+    known = [
+        other for other in history.objects.controlled("jobs", uid(cron_job)) if uid(other) in listed or _scheduled(other) == last
     ]
-    return any(seconds(end["lastTransitionTime"]) + lifetime_s <= history.now for end, lifetime_s in ends)
+    active = [name(other) for other in known if not _is_finished(other) and not is_deleted(other)]
+    return expect(spec.get("concurrencyPolicy", "Allow") == "Allow" or not active, "no active Job", ", ".join(active), cron_job)
 
 
-@on("jobs")
+@on("jobs", by=CRON_JOBS, when=CREATES, reads="cronjobs", source=CRON_PAGE + "#concurrency-policy")
 def schedules_are_kept(write: Write, history: History) -> Finding:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
-    only if it allows that."""
-    if write.actor != CRON_JOBS or not write.creates:
+    only if it allows that. Otherwise runs overlap, or are repeated."""
+    due, versions = _scheduled(write.value), history.versions("cronjobs", controller(write.value))
+    if due is None or not versions:
         return None
-    job, versions = write.value, history.versions("cronjobs", controller(write.value))
-    late_s = history.now - seconds(job["metadata"]["annotations"]["batch.kubernetes.io/cronjob-scheduled-timestamp"])
-    is_due = 0 <= late_s <= versions[0]["spec"].get("startingDeadlineSeconds", inf)
-    times = sum(other.kind == "jobs" and other.creates and name(other.value) == name(job) for other in history.writes)
-    # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
-    statuses = [other.value["status"] for other in history.writes if other.kind == "cronjobs"]
-    listed = {active["uid"] for status in statuses for active in items(status, "active")}
-    is_alone = all(_is_finished(other) for other in history.objects.all("jobs") if uid(other) in listed)
-    specs = [found["spec"] for found in versions if not found["spec"]["suspend"]]
-    return is_due and times == 1 and any(is_alone or spec["concurrencyPolicy"] == "Allow" for spec in specs)
+    findings = [_check_schedule(write.value, due, cron_job, history) for cron_job in versions]
+    return any(findings) or findings[-1]
 
 
-@on("jobs")
+@on("jobs", by=CRON_JOBS, when=DELETES, reads="cronjobs", source=CRON_PAGE + "#jobs-history-limits")
 def running_jobs_stay(write: Write, history: History) -> Finding:
-    """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have."""
-    if write.actor != CRON_JOBS or not write.deletes:
-        return None
-    specs = [found["spec"] for found in history.versions("cronjobs", controller(write.value))]
-    if not _is_finished(write.value):
-        return any(spec["concurrencyPolicy"] == "Replace" for spec in specs)
-    end, limit = (
-        ("Complete", "successfulJobsHistoryLimit") if has(write.value, "Complete") else ("Failed", "failedJobsHistoryLimit")
-    )
-    left = [job for job in history.objects.controlled("jobs", controller(write.value)) if has(job, end)]
-    return bool(len(left) >= specs[-1][limit]) and all(name(job) > name(write.value) for job in left)
+    """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have.
+    Otherwise work or results are lost."""
+    job, owner = write.value, controller(write.value)
+    specs = [cron_job["spec"] for cron_job in history.versions("cronjobs", owner)]
+    replaces = any(spec.get("concurrencyPolicy") == "Replace" for spec in specs)
+    if replaces and not all(map(_is_finished, history.versions("jobs", uid(job)))):
+        return True
+    if not _is_finished(job):
+        return Violation("a finished Job, or the concurrencyPolicy Replace", "one that runs")
+    end, field = ("Complete", "successfulJobsHistoryLimit") if has(job, "Complete") else ("Failed", "failedJobsHistoryLimit")
+    # A Job that has never started counts as the latest.
+    starts = {
+        uid(other): at(other, "status", "startTime") or "never"
+        for other in history.controlled_versions("jobs", owner)
+        if has(other, end)
+    }
+    later = sum(start >= starts[uid(job)] for start in starts.values()) - 1
+    limit = min((spec.get(field, inf) for spec in specs), default=inf)
+    return expect(later >= limit, f"at least {limit} later Jobs that are {end}", later)
 
 
-@converged()
-def cron_jobs_know_their_jobs(history: History) -> bool:
-    """The status of a CronJob lists exactly those of its Jobs that have not ended."""
-    return all(
-        {uid(job) for job in history.objects.controlled("jobs", uid(found)) if not _is_finished(job)}
-        == {active["uid"] for active in items(found, "status", "active")}
-        for found in history.objects.all("cronjobs")
-    )
+@converged("cronjobs", "jobs", needs=SCRIPT, source=CRON_PAGE + "#job-creation")
+def cron_jobs_know_their_jobs(history: History) -> Finding:
+    """The status of a CronJob lists exactly its unfinished Jobs, if it could be written between two times of the schedule.
+    Otherwise the concurrency policy overlooks a Job."""
+    for cron_job in history.objects.all("cronjobs"):
+        active = sorted(name(job) for job in history.objects.controlled("jobs", uid(cron_job)) if not _is_finished(job))
+        if active != (listed := sorted(job["name"] for job in items(cron_job, "status", "active"))):
+            return Violation(f"the active Jobs {active}", listed, cron_job)
+    return True
 
 
-@converged()
-def cron_jobs_start_on_time(history: History) -> bool:
-    """A CronJob that is due each minute has started the Job of this minute, unless it has an active one."""
-    return all(
-        items(found, "status", "active")
-        or history.now - seconds(found["status"].get("lastScheduleTime", found["metadata"]["creationTimestamp"])) < 60
-        for found in history.objects.all("cronjobs")
-    )
+@converged("cronjobs", needs=SCRIPT, source=CRON_PAGE + "#schedule-syntax")
+def cron_jobs_start_on_time(history: History) -> Finding:
+    """A CronJob of a script, which is due each minute, has started the Job of this minute unless it has an active one.
+    Otherwise a run is missed."""
+    for cron_job in history.objects.all("cronjobs"):
+        if (age_s := history.now - _last_scheduled(cron_job)) >= 60 and not items(cron_job, "status", "active"):
+            return Violation("a Job within the last minute", f"none for {age_s:.0f} s", cron_job)
+    return True

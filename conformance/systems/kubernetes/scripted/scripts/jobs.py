@@ -40,11 +40,12 @@ COUNTS = (
     jobs.completions_not_exceeded,
     jobs.jobs_end_as_counted,
     jobs.jobs_end_for_a_reason,
+    jobs.jobs_count_each_pod_once,
     jobs.jobs_end,
 )
 DECISIONS = (
-    *(*CONDUCT, workloads_keep_to_their_pods, *COUNTS[:2], jobs.jobs_end_for_a_reason, jobs.decided_jobs_start_nothing),
-    *(jobs.running_pods_of_jobs_stay, jobs.jobs_count_each_pod_once),
+    *(*CONDUCT, workloads_keep_to_their_pods, *COUNTS[:-1]),
+    *(jobs.decided_jobs_start_nothing, jobs.running_pods_of_jobs_stay),
 )
 SCHEDULES = jobs.schedules_are_kept, jobs.running_jobs_stay
 
