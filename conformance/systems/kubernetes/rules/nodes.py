@@ -224,13 +224,16 @@ def intolerant_pods_are_evicted(history: History) -> Finding:
 
 
 @on("pods", by=GRACEFUL, when=DELETES, source=f"{PODS}#pod-termination")
-def pods_end_first(write: Write, _history: History) -> Finding:
+def pods_end_first(write: Write, history: History) -> Finding:
     """Components leave a running pod its grace period, except for the pod garbage collector. Otherwise its successor runs
     while it still does."""
     pod = write.old or {}
     grace_s = at(pod, "spec", "terminationGracePeriodSeconds")
     is_mirror = at(pod, "metadata", "annotations", "kubernetes.io/config.mirror")
     if not node_of(pod) or has_ended(pod) or is_mirror or not grace_s:
+        return None
+    # The API server chooses no grace period for an unbound pod, and keeps that choice if a binding comes in between.
+    if write.actor not in (NODES, KUBELET) and not all(map(node_of, history.versions("pods", uid(pod)))):
         return None
     return expect(at(write.new, "metadata", "deletionGracePeriodSeconds"), f"a grace period on node {node_of(pod)}", "none")
 
