@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    REQUIRED,
     Object,
     at,
     claims,
     controller,
+    has,
     has_ended,
-    image,
     is_active,
     is_available,
     is_deleted,
@@ -16,34 +19,68 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     labels,
     name,
+    namespace,
+    node_of,
     owners,
     pods_of,
-    selects,
+    selects_node,
     taints,
+    template_of,
     tolerations,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.replicas import (
+    check_status,
+    knows_additions,
+    own_deletions,
+    size,
+    staying_pods,
+)
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
 
 STATEFUL, DAEMONS = "statefulset-controller", "daemon-set-controller"
-CLAIMS, REVISION = "persistentvolumeclaims", "controller-revision-hash"
+CLAIMS, REVISIONS, REVISION = "persistentvolumeclaims", "controllerrevisions", "controller-revision-hash"
 POLICY = "persistentVolumeClaimRetentionPolicy"
+PAGE, DAEMON_PAGE = "concepts/workloads/controllers/statefulset/", "concepts/workloads/controllers/daemonset/"
+ORDER, RETENTION = PAGE + "#deployment-and-scaling-guarantees", PAGE + "#persistentvolumeclaim-retention"
+on_ordinal = partial(on, "pods", by=STATEFUL, when=CREATES, reads=("statefulsets", REVISIONS), source=ORDER)
+on_daemon = partial(
+    on, "pods", by=DAEMONS, reads=("daemonsets", "nodes", REVISIONS), source="tasks/manage-daemon/update-daemon-set/"
+)
 
 
-def _ordinal(value: Object) -> int:
-    return int(name(value).rpartition("-")[2])
+def _rolling(workload: Object) -> Object:
+    return at(workload, "spec", "updateStrategy", "rollingUpdate") or {} if _rolls(workload) else {}
 
 
-def _by_ordinal(objects: Objects, owner: str) -> dict[int, Object]:
-    return {_ordinal(pod): pod for pod in objects.controlled("pods", owner)}
+def _rolls(workload: Object) -> bool:
+    return bool(at(workload, "spec", "updateStrategy", "type") != "OnDelete")
+
+
+def _revision(pod: Object) -> str:
+    return labels(pod).get(REVISION, "")
+
+
+def _latest_revisions(workload: Object, history: History) -> set[str]:
+    """Return the revisions that pods of a workload's template are labeled with. Admission may change all else in a pod."""
+    revisions = history.controlled_versions(REVISIONS, uid(workload))
+    equal = [found for found in revisions if template_of(found["data"]) == template_of(workload)]
+    # A controller that is older than its API server omits new fields from a revision.
+    latest = equal or sorted(revisions, key=lambda found: found["revision"])[-1:]
+    return {_revision(found) or name(found) for found in latest}
+
+
+def _ordinal(pod: Object) -> int:
+    suffix = name(pod).rpartition("-")[2]
+    return int(suffix) if suffix.isdecimal() else -1
 
 
 def _wanted(stateful_set: Object) -> range:
     start = at(stateful_set, "spec", "ordinals", "start") or 0
-    return range(start, start + stateful_set["spec"]["replicas"])
+    return range(start, start + size(stateful_set))
 
 
 def _updated(stateful_set: Object) -> range:
@@ -52,249 +89,372 @@ def _updated(stateful_set: Object) -> range:
 
 
 def _is_ordered(stateful_set: Object) -> bool:
-    return bool(stateful_set["spec"]["podManagementPolicy"] == "OrderedReady")
+    return bool(stateful_set["spec"].get("podManagementPolicy") != "Parallel")
 
 
-def _rolling(stateful_set: Object) -> Object:
-    return at(stateful_set, "spec", "updateStrategy", "rollingUpdate") or {}
+def _deletes_claims(stateful_set: Object, when: str) -> bool:
+    return bool(at(stateful_set, "spec", POLICY, when) == "Delete")
 
 
-def _lasts(claim: Object | None, stateful_sets: list[Object]) -> bool:
-    """Whether a claim exists, and is not about to go with a former pod. As in Kubernetes, the policy Retain is believed."""
-    is_retained = any(found["spec"][POLICY]["whenScaled"] == "Retain" for found in stateful_sets)
-    return not is_deleted(claim) and (is_retained or all(owner["kind"] != "Pod" for owner in owners(claim)))
+def _own_claims(stateful_set: Object, pod: Object) -> list[str]:
+    return [f"{name(claim)}-{name(pod)}" for claim in items(stateful_set, "spec", "volumeClaimTemplates")]
 
 
-@on("pods")
+@on_ordinal(reads="statefulsets")
 def ordinals_start_in_order(write: Write, history: History) -> Finding:
-    """A StatefulSet creates a pod below its replicas, with claims that last, and unless it is Parallel, after available
-    predecessors."""
-    if write.actor != STATEFUL or not write.creates:
-        return None
-    owner, ordinal = controller(write.value), _ordinal(write.value)
-    versions = history.versions("statefulsets", owner)
+    """A StatefulSet creates only pods of its ordinals, and unless it is Parallel, after their predecessors are available.
+    Otherwise a member starts before those that it must join."""
+    owner, ordinal, now = controller(write.value), _ordinal(write.value), history.now + history.skew_s
 
-    def was_available(lower: int) -> bool:
-        states = history.fresh() if lower == ordinal - 1 else history.recent()
-        return any(is_available(_by_ordinal(state, owner).get(lower), versions[0], history.now) for state in states)
+    def check(found: Object) -> Finding:
+        wanted = _wanted(found)
+        if ordinal not in wanted:
+            return Violation(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, found)
+        if ordinal == wanted.start or not _is_ordered(found):
+            return True
+        available = {_ordinal(pod) for pod in history.controlled_versions("pods", owner) if is_available(pod, found, now)}
+        fresh = (pod for state in history.fresh("pods") for pod in state.controlled("pods", owner))
+        if not any(_ordinal(pod) == ordinal - 1 and is_available(pod, found, now) for pod in fresh):
+            available.discard(ordinal - 1)
+        missing = sorted({*range(wanted.start, ordinal)} - available)
+        return expect(not missing, "available predecessors", f"the unavailable ordinals {missing}", found)
 
-    has_claims = all(
-        any(_lasts(state.get(CLAIMS, claim), versions) for state in history.recent()) for claim in claims(write.value)
-    )
-    starts = [_wanted(found).start for found in versions if ordinal in _wanted(found)]
-    return has_claims and any(not _is_ordered(versions[0]) or all(map(was_available, range(start, ordinal))) for start in starts)
+    return any_of(map(check, reversed(history.reconciled("statefulsets", owner))))
 
 
-@on("pods")
+@on_ordinal(when=DELETES)
 def ordinals_end_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
-    and no more at a time than it may have unavailable."""
-    if write.actor != STATEFUL or not write.deletes or has_ended(write.value):
+    and no more at a time than it may have unavailable. Otherwise its members lose their quorum."""
+    owner, ordinal = controller(write.value), _ordinal(write.value)
+    if any(_ordinal(pod) == ordinal and has_ended(pod) for pod in history.controlled_versions("pods", owner)):
         return None
-    owner = controller(write.value)
-    deleted = {uid(other.value) for other in history.recent_writes("pods")[:-1] if other.actor == STATEFUL and other.deletes}
-    views = [_by_ordinal(state, owner) for state in [*history.recent()][1:]]
-    # A state from before the controller's own deletions justifies nothing.
-    views = [pods for pods in views if not any(uid(pod) in deleted and not is_deleted(pod) for pod in pods.values())]
-    versions = history.versions("statefulsets", owner)
-    return any(_may_delete(found, pods, write.value, history.now) for found in versions for pods in views)
+    deleted = own_deletions(write, history)
+
+    def check(found: Object, cache: list[Object]) -> Finding:
+        # A state from before the controller's own deletions justifies nothing.
+        pods = {_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
+        wanted, now = _wanted(found), history.now + history.skew_s
+        unavailable = {other for other in wanted if not is_available(pods.get(other), found, now)}
+        if ordinal in wanted:
+            return _check_update(found, pods, unavailable, write.value, history)
+        blocking = unavailable | {other for other in pods.keys() - wanted if other > ordinal}
+        if not is_available(pods.get(ordinal), found, now):
+            blocking |= {other for other, pod in pods.items() if other != ordinal and not is_healthy(pod)}
+        expected = "no higher surplus pod, and no unavailable one"
+        return expect(not blocking or not _is_ordered(found), expected, f"the ordinals {sorted(blocking)}", found)
+
+    versions = reversed(history.reconciled("statefulsets", owner))
+    return any_of(check(found, cache) for found in versions for cache in history.recent_controlled("pods", owner))
 
 
-def _may_delete(stateful_set: Object, pods: dict[int, Object], pod: Object, now: float) -> bool:
-    spec, ordinal, rolling, wanted = stateful_set["spec"], _ordinal(pod), _rolling(stateful_set), _wanted(stateful_set)
-    unavailable = {other for other in (*wanted, *pods) if not is_available(pods.get(other), stateful_set, now)}
-    surplus, is_ordered = pods.keys() - wanted, _is_ordered(stateful_set)
-    if ordinal not in wanted:
-        is_next = ordinal == max(surplus, default=0) and not unavailable - surplus
-        return not is_ordered or (is_next and (ordinal not in unavailable or unavailable == {ordinal}))
-    outdated = {other for other, found in pods.items() if is_active(found) and image(found) != image(spec["template"])}
-    higher = {*range(ordinal + 1, wanted.stop)}
-    if "maxUnavailable" in rolling:
-        has_spare = len(unavailable - surplus) < max(1, pods_of(rolling["maxUnavailable"], spec["replicas"], rounds_up=False))
-    else:
-        has_spare = not unavailable & ({*wanted} if is_ordered else higher)
-    is_next = ordinal in outdated and ordinal in _updated(stateful_set) and not outdated & higher
-    return spec["updateStrategy"]["type"] == "RollingUpdate" and is_next and has_spare and not (is_ordered and surplus)
+def _check_update(found: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
+    """Expect that a pod is the next one of a StatefulSet's rolling update."""
+    ordinal, wanted, latest = _ordinal(pod), _wanted(found), _latest_revisions(found, history)
+    if not _rolls(found):
+        return Violation("no update with the strategy OnDelete", "one", found)
+    if ordinal not in _updated(found):
+        return Violation(f"an update from the ordinal {_updated(found).start} on", ordinal, found)
+    if _revision(pod) in latest:
+        return Violation("a pod of an old revision", _revision(pod), found)
+    limit, higher = _rolling(found).get("maxUnavailable"), range(ordinal + 1, wanted.stop)
+    if limit and ordinal in unavailable and not _is_ordered(found):
+        return True  # a broken pod does not wait for its turn (kubernetes#137666)
+    blocking = {other for other in higher if other in pods and is_active(pods[other]) and _revision(pods[other]) not in latest}
+    if _is_ordered(found):
+        blocking |= pods.keys() - wanted
+    # A controller without the feature gate MaxUnavailableStatefulSet ignores the limit.
+    if not limit or len(unavailable) >= max(1, pods_of(limit, len(wanted), rounds_up=False)):
+        blocking |= unavailable.intersection(wanted if _is_ordered(found) else higher)
+    return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", found)
 
 
-@on("pods")
+@on_ordinal(reads=("statefulsets", REVISIONS, CLAIMS), source=PAGE + "#pod-identity")
 def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
-    """The pod of an ordinal has a host name and claims of its own. It has the present template, or below the partition that of
-    the current revision."""
-    if write.actor != STATEFUL or not write.creates:
-        return None
-    pod, versions = write.value, history.versions("statefulsets", controller(write.value))
-    own = [f"{name(claim)}-{name(pod)}" for claim in items(versions[0], "spec", "volumeClaimTemplates")]
-    has_template = any(
-        image(pod) == image(found["spec"]["template"])
-        if _ordinal(pod) in _updated(found)
-        else labels(pod)[REVISION] == found["status"]["currentRevision"]
-        for found in versions
-        if _ordinal(pod) in _wanted(found)
-    )
-    return has_template and (pod["spec"]["hostname"], claims(pod)) == (name(pod), own)
+    """The pod of an ordinal has a host name of its own, and claims of its own that last. It has the present template, or below
+    the partition that of the current revision. Otherwise a member returns as another, or without its data."""
+    pod, revisions = write.value, {*map(name, history.objects.controlled(REVISIONS, controller(write.value)))}
+
+    def lasts(claim: Object | None, found: Object) -> bool:
+        # As in Kubernetes, the policy Retain is believed.
+        goes_with_pod = any((owner["kind"], owner["name"]) == ("Pod", name(pod)) for owner in owners(claim))
+        return not is_deleted(claim) and not (goes_with_pod and _deletes_claims(found, "whenScaled"))
+
+    def check(found: Object) -> Finding:
+        for claim in _own_claims(found, pod):
+            cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.recent(CLAIMS))
+            if claim not in claims(pod) or not any(lasts(version, found) for version in cached):
+                return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {claims(pod)}")
+        allowed, current = _latest_revisions(found, history), at(found, "status", "currentRevision")
+        if current in revisions and _ordinal(pod) not in _updated(found):
+            allowed = {current}
+        elif current in revisions and _rolls(found) and not _rolling(found):
+            allowed.add(current)  # without a partition, Kubernetes goes by status.currentReplicas
+        return expect(_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", _revision(pod), found)
+
+    if pod["spec"].get("hostname") != name(pod):
+        return Violation(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
+    versions = reversed(history.reconciled("statefulsets", controller(pod)))
+    return any_of(check(found) for found in versions if _ordinal(pod) in _wanted(found))
 
 
-@on("statefulsets")
+@on("statefulsets", by=STATEFUL, when=UPDATES, reads=("pods", REVISIONS), source=PAGE + "#rolling-updates")
 def revisions_become_current_at_the_end(write: Write, history: History) -> Finding:
-    """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready."""
-    old, new = (at(value, "status", "currentRevision") for value in (write.old, write.new))
-    if not old or old == new:
+    """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready. Otherwise
+    an update is reported as complete too early."""
+    owner, (old, new) = uid(write.value), (at(value, "status", "currentRevision") for value in (write.old, write.new))
+    if old == new or old not in map(name, history.objects.controlled(REVISIONS, owner)):
         return None
-    done = [(new, True)] * write.value["spec"]["replicas"]
-    found = (state.controlled("pods", uid(write.value)) for state in history.recent())
-    return any([(labels(pod)[REVISION], is_healthy(pod)) for pod in pods] == done for pods in found)
-
-
-@on("pods")
-def partitions_keep_their_template(write: Write, history: History) -> Finding:
-    """A pod below the partition of a StatefulSet comes back with the template that it had."""
-    if write.actor != STATEFUL or not write.creates:
-        return None
-    partitions = [_rolling(found).get("partition", 0) for found in history.versions("statefulsets", controller(write.value))]
-    former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(write.value)]
-    return image(former[-1]) == image(write.value) if former and _ordinal(write.value) < min(partitions) else None
-
-
-@on(CLAIMS)
-def claims_are_retained(write: Write, history: History) -> Finding:
-    """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay."""
-    if write.actor != STATEFUL:
-        return None
-    sets = [found for state in history.recent() for found in state.all("statefulsets")]
-    policies = [(found["spec"][POLICY], _ordinal(write.value) not in _wanted(found)) for found in sets]
-    allowed = {
-        "Pod": any(policy["whenScaled"] == "Delete" and is_surplus for policy, is_surplus in policies),
-        "StatefulSet": any(policy["whenDeleted"] == "Delete" for policy, _ in policies),
-    }
-    keeps_others = all(owner in owners(write.new) for owner in owners(write.old) if owner["kind"] not in allowed)
-    return keeps_others and all(allowed[owner["kind"]] for owner in owners(write.new) if owner not in owners(write.old))
-
-
-@converged()
-def claims_follow_the_policy(history: History) -> bool:
-    """When all pods of a StatefulSet are available, their claims go with no pod, and with the StatefulSet only by policy."""
-    for found in history.objects.all("statefulsets"):
-        pods = [_by_ordinal(history.objects, uid(found)).get(ordinal) for ordinal in _wanted(found)]
-        if all(is_available(pod, found, history.now) for pod in pods):
-            wanted = [uid(found)] * (found["spec"][POLICY]["whenDeleted"] == "Delete")
-            owned = [owners(history.objects.get(CLAIMS, claim)) for pod in pods if pod for claim in claims(pod)]
-            # A claim of a former pod is left to the garbage collector.
-            lasting = [
-                its for its in owned if all(history.objects.with_uid(f"{one['kind'].lower()}s", one["uid"]) for one in its)
-            ]
-            if any([owner["uid"] for owner in its] != wanted for its in lasting):
-                return False
-    return True
-
-
-@on("controllerrevisions")
-def used_revisions_stay(write: Write, history: History) -> Finding:
-    """A StatefulSet or a DaemonSet deletes no revision that one of its pods has, or that its status names."""
-    if not write.deletes:
-        return None
-    names = name(write.value), labels(write.value).get(REVISION)
-    statuses = [found["status"] for found in history.versions("statefulsets", controller(write.value))] or [{}]
-    is_named = all(name(write.value) in status.values() for status in statuses)
-    return not is_named and any(
-        all(labels(pod)[REVISION] not in names for pod in state.controlled("pods", controller(write.value)))
-        for state in history.recent()
+    versions = history.reconciled("statefulsets", owner)[:-1]
+    if not versions or any(at(found, "status", "currentRevision") == new for found in versions):
+        return None  # a status that is based on a stale version is written nevertheless
+    done = max(
+        min(sum(_revision(pod) == new for pod in pods), sum(has(pod, "Ready") for pod in pods))
+        for pods in history.recent_controlled("pods", owner)
     )
+    least = min(map(size, versions))
+    return expect(done >= least, f"{least} ready pods of the revision {new}", done)
+
+
+@on_ordinal(needs=SCRIPT, source=PAGE + "#partitions")
+def partitions_keep_their_template(write: Write, history: History) -> Finding:
+    """A pod below the partition of a StatefulSet comes back with the images that it had, if that partition has never been
+    lower. Otherwise a canary update reaches all members."""
+    pod, versions = write.value, history.versions("statefulsets", controller(write.value))
+    former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(pod)]
+    if not former or any(_ordinal(pod) in _updated(found) for found in versions):
+        return None
+    expected, got = ([container["image"] for container in it["spec"]["containers"]] for it in (former[-1], pod))
+    return expect(got == expected, f"the images {expected}", got)
+
+
+@on(CLAIMS, by=STATEFUL, when=UPDATES, reads=("statefulsets", "pods"), source=RETENTION)
+def claims_are_retained(write: Write, history: History) -> Finding:
+    """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay.
+    Otherwise data is lost."""
+    old, new = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
+    if lost := [old[its]["name"] for its in old if its not in new and old[its]["kind"] not in ("Pod", "StatefulSet")]:
+        return Violation("its other owners to stay", f"none named {lost[0]}")
+
+    def check(owner: Object) -> Finding:
+        if owner["kind"] != "Pod":
+            versions = history.reconciled("statefulsets", owner["uid"])
+            return any_of(expect(_deletes_claims(it, "whenDeleted"), "whenDeleted: Delete", "Retain", it) for it in versions)
+        pods = history.versions("pods", owner["uid"])
+        versions = [found for its in {*map(controller, pods)} for found in history.reconciled("statefulsets", its)]
+        may_own = any(_deletes_claims(found, "whenScaled") and _ordinal(pods[0]) not in _wanted(found) for found in versions)
+        expected = "a pod as owner only if it is surplus, with whenScaled: Delete"
+        return expect(may_own, expected, owner["name"], versions[-1]) if versions else None
+
+    return each_of(check(owner) for its, owner in new.items() if its not in old)
+
+
+def _settled(history: History) -> list[tuple[Object, list[Object]]]:
+    """Return the StatefulSets that wait for no pod, with their pods."""
+    sets = [found for found in history.objects.all("statefulsets") if not is_deleted(found)]
+    pairs = [(found, history.objects.controlled("pods", uid(found))) for found in sets]
+    now = history.now - history.skew_s
+    return [(found, pods) for found, pods in pairs if all(is_available(pod, found, now) for pod in pods)]
+
+
+@converged("statefulsets", "pods", REVISIONS, CLAIMS, source=ORDER)
+def ordinals_are_complete(history: History) -> Finding:
+    """A StatefulSet that waits for no pod and no claim has a pod for each ordinal and no other, has updated them down to the
+    partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
+
+    def check(found: Object, pods: list[Object]) -> Finding:
+        ordinals, wanted, latest = sorted(map(_ordinal, pods)), [*_wanted(found)], _latest_revisions(found, history)
+        if ordinals != wanted:
+            cached = history.objects.all(CLAIMS, namespace(found))
+            is_waiting = any(is_deleted(claim) or "Pod" in [owner["kind"] for owner in owners(claim)] for claim in cached)
+            return None if is_waiting else Violation(f"the ordinals {wanted}", ordinals, found)
+        old = [name(pod) for pod in pods if _rolls(found) and _ordinal(pod) in _updated(found) and _revision(pod) not in latest]
+        return Violation("no pod of an old revision", ", ".join(old), found) if old else check_status(found)
+
+    return each_of(check(found, pods) for found, pods in _settled(history))
+
+
+@converged("statefulsets", "pods", CLAIMS, source=RETENTION)
+def claims_follow_the_policy(history: History) -> Finding:
+    """When all pods of a StatefulSet are available, their claims go with no pod, and with the StatefulSet only by policy.
+    Otherwise data is lost, or volumes leak."""
+
+    def check(found: Object, pod: Object, claim: Object | None) -> Finding:
+        own = uid(found), uid(pod)
+        # A claim of a former namesake is left to the garbage collector, and one with another controller to that.
+        others = [owner for owner in owners(claim) if owner["uid"] not in own]
+        if claim is None or any(owner.get("controller") or owner["name"] in (name(found), name(pod)) for owner in others):
+            return None
+        got = [owner["kind"] for owner in owners(claim) if owner["uid"] in own]
+        expected = ["StatefulSet"] if _deletes_claims(found, "whenDeleted") else []
+        return expect(got == expected, f"the owners {expected}", got, claim)
+
+    complete = [(found, pods) for found, pods in _settled(history) if {*map(_ordinal, pods)} == {*_wanted(found)}]
+    used = [(found, pod, claim) for found, pods in complete for pod in pods for claim in _own_claims(found, pod)]
+    return each_of(check(found, pod, history.objects.get(CLAIMS, claim, namespace(pod))) for found, pod, claim in used)
+
+
+@on(REVISIONS, by=(STATEFUL, DAEMONS), when=DELETES, reads=("pods", "statefulsets"), source=PAGE + "#revision-history")
+def used_revisions_stay(write: Write, history: History) -> Finding:
+    """A StatefulSet or a DaemonSet deletes no revision that one of its pods has, or that is its current one. Otherwise a pod
+    cannot come back with its template."""
+    owner, revision = controller(write.value), _revision(write.value) or name(write.value)
+    versions = history.versions("statefulsets", owner) if write.actor == STATEFUL else []
+    if {at(found, "status", "currentRevision") for found in versions} == {revision}:
+        return Violation("an unused revision", "the current one")
+    caches = history.recent_controlled("pods", owner)
+    users = ([name(pod) for pod in pods if _revision(pod) == revision and not has_ended(pod)] for pods in caches)
+    return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)
 
 
 # ---- DaemonSets
 
+TOLERATED = {
+    "NoExecute": ("not-ready", "unreachable"),
+    "NoSchedule": ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable"),
+}
+"""The taints below node.kubernetes.io/ that each pod of a DaemonSet tolerates."""
+
 
 def target(pod: Object) -> str:
-    """Return the node that the pod of a DaemonSet requires."""
-    required = at(pod, "spec", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
-    return str(required["nodeSelectorTerms"][0]["matchFields"][0]["values"][0])
+    """Return the node that the pod of a DaemonSet is bound to or requires, or ""."""
+    if node := node_of(pod):
+        return node
+    terms = items(pod, "spec", "affinity", "nodeAffinity", REQUIRED, "nodeSelectorTerms")
+    return next((str(field["values"][0]) for term in terms for field in items(term, "matchFields")), "")
 
 
-def _suits(node: Object | None, pod: Object, *effects: str) -> bool:
-    """Whether a node has the labels that a pod selects, and no taint with these effects that it does not tolerate."""
-    is_selected = node is not None and selects({"matchLabels": at(pod, "spec", "nodeSelector")}, labels(node))
-    return is_selected and all(tolerations(pod, taint) for taint in taints(node, *effects))
+def _suits(node: Object | None, daemon_set: Object, effects: tuple[str, ...] = (*TOLERATED,)) -> bool:
+    """Whether a DaemonSet selects a node, and tolerates its taints with these effects."""
+    template = daemon_set["spec"]["template"]
+    if node is None or node_of(template) not in ("", name(node)) or not selects_node(template, node):
+        return False
+    keys = {(f"node.kubernetes.io/{key}", effect) for effect, some in TOLERATED.items() for key in some}
+    if template["spec"].get("hostNetwork"):
+        keys.add(("node.kubernetes.io/network-unavailable", "NoSchedule"))
+    return all((taint["key"], taint["effect"]) in keys or tolerations(template, taint) for taint in taints(node, *effects))
 
 
-def _suited(objects: Objects, pod: Object) -> set[str]:
-    return {name(node) for node in objects.all("nodes") if _suits(node, pod, "NoSchedule", "NoExecute")}
+def _may_stay(pod: Object, daemon_set: Object, objects: Objects) -> bool:
+    return _suits(objects.get("nodes", target(pod), ""), daemon_set, ("NoExecute",))
 
 
-def _limit(daemon_set: Object, limit: str, nodes: set[str]) -> int:
-    return pods_of(_rolling(daemon_set).get(limit, 0), len(nodes), rounds_up=True)
+def _suited(objects: Objects, daemon_set: Object) -> set[str]:
+    return {name(node) for node in objects.all("nodes") if _suits(node, daemon_set)}
 
 
-@on("pods")
+def _surges(daemon_set: Object) -> bool:
+    return pods_of(_rolling(daemon_set).get("maxSurge", 0), 1, rounds_up=True) > 0
+
+
+def _twins(pod: Object, pods: list[Object]) -> list[Object]:
+    """Return the other pods for the node of a pod that have not ended."""
+    node = target(pod)
+    return [other for other in pods if target(other) == node and uid(other) != uid(pod) and not has_ended(other)]
+
+
+@on_daemon(when=CREATES)
 def one_daemon_per_node(write: Write, history: History) -> Finding:
     """A DaemonSet creates a pod for a node that suits it and has none, not even one that terminates. With maxSurge, so many
-    nodes may have a new pod beside an available old one."""
-    if write.actor != DAEMONS or not write.creates:
+    nodes may have a new pod with an available old one. Otherwise two agents contend for one node."""
+    pod, owner = write.value, controller(write.value)
+    pods = history.objects.controlled("pods", owner)
+    twins = _twins(pod, pods)
+    if twins and not knows_additions(write, history):
         return None
-    pod, daemon_set = write.value, history.versions("daemonsets", controller(write.value))[-1]
-    pods = history.objects.controlled("pods", uid(daemon_set))
-    beside = [other for other in pods if target(other) == target(pod) and other is not pod and not has_ended(other)]
-    new = [target(other) for other in pods if is_active(other) and image(other) == image(pod)]
-    old = {target(other) for other in pods if is_available(other, daemon_set, history.now) and image(other) != image(pod)}
 
-    def is_allowed(nodes: set[str]) -> bool:
-        surge = _limit(daemon_set, "maxSurge", nodes)
-        is_within = new.count(target(pod)) == 1 and (target(pod) not in old or len(old & {*new}) <= surge)
-        return target(pod) in nodes and (is_within if surge else not beside)
-
-    return any(is_allowed(_suited(state, pod)) for state in history.recent())
-
-
-@on("pods")
-def daemons_stay_available(write: Write, history: History) -> Finding:
-    """A DaemonSet deletes an available pod only if its node no longer suits it, or to update it within maxUnavailable."""
-    pod, versions = write.value, history.versions("daemonsets", controller(write.value))
-    if write.actor != DAEMONS or not write.deletes or not is_available(write.old, versions[0], history.now):
-        return None
-    if not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent()):
-        return True
-    pods, node = [*filter(is_active, history.objects.controlled("pods", controller(pod)))], target(pod)
-    served = {target(other) for other in pods if is_available(other, versions[0], history.now)}
-
-    def may_go(daemon_set: Object, nodes: set[str]) -> bool:
-        wanted = image(daemon_set["spec"]["template"])
-        # As in Kubernetes, the older of two outdated pods stays.
-        is_spare = node in served or any(target(other) == node and image(other) != wanted for other in pods)
-        is_within = len(nodes) - len(served & nodes if node in nodes else served) <= _limit(daemon_set, "maxUnavailable", nodes)
-        return (
-            daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate" and image(pod) != wanted and (is_spare or is_within)
+    def check(found: Object, state: Objects) -> Finding:
+        if not _suits(state.get("nodes", target(pod), ""), found):
+            return Violation("a node that it selects and tolerates", target(pod), found)
+        rivals = [other for other in twins if not _surges(found) or (is_active(other) and _revision(other) == _revision(pod))]
+        if rivals or not twins:
+            return expect(not rivals, f"no other pod on {target(pod)}", ", ".join(map(name, rivals)), found)
+        cached, now = history.controlled_versions("pods", owner), history.now
+        unsteady = {uid(other) for other in cached if not is_available(other, found, now - history.skew_s)}
+        new = [other for other in pods if is_active(other) and _revision(other) == _revision(pod)]
+        surging = {target(other) for other in pods if _revision(other) != _revision(pod) and uid(other) not in unsteady}
+        surging &= {target(other) for other in new if not is_available(other, found, now + history.skew_s)}
+        most = pods_of(_rolling(found)["maxSurge"], len(_suited(state, found)), rounds_up=True)
+        return expect(
+            target(pod) not in surging or len(surging) <= most, f"at most {most} nodes with two pods", len(surging), found
         )
 
-    return any(may_go(found, _suited(state, pod)) for found in versions for state in history.recent())
+    versions = history.reconciled("daemonsets", owner)[::-1]
+    return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
 
 
-@on("pods")
+@on_daemon(when=DELETES)
+def daemons_stay_available(write: Write, history: History) -> Finding:
+    """A DaemonSet deletes an available pod only if its node no longer suits it or has another, or to update it within
+    maxUnavailable. Otherwise too many nodes lack their agent."""
+    pod, owner, others = write.value, controller(write.value), staying_pods(write, history)
+    cached = [version for version in history.versions("pods", uid(pod)) if version is not write.new]
+
+    def check(found: Object, state: Objects) -> Finding:
+        is_steady = all(is_available(it, found, history.now - history.skew_s) for it in cached)
+        if not is_steady or not _may_stay(pod, found, state):
+            return True
+        served = {target(other) for other in others if is_available(other, found, history.now + history.skew_s)}
+        latest = _latest_revisions(found, history)
+        # With a surge an old pod waits for the new one. Of other twins the older stays, whether it is available or not.
+        if target(pod) in served or any(not _surges(found) or _are_alike(pod, twin, latest) for twin in _twins(pod, others)):
+            return True
+        if not _rolls(found) or _revision(pod) in latest:
+            return Violation("a rolling update of an old pod", f"an available pod of {_revision(pod)}", found)
+        nodes = _suited(state, found)
+        missing = len(nodes - served) if target(pod) in nodes else len(nodes) - len(served)
+        most = pods_of(_rolling(found).get("maxUnavailable", 1), len(nodes), rounds_up=True)
+        return expect(missing <= most, f"at most {most} nodes without an available pod", missing, found)
+
+    versions = history.reconciled("daemonsets", owner)[::-1]
+    return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
+
+
+def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
+    """Whether two pods are both old or both new."""
+    return (_revision(pod) in latest) == (_revision(other) in latest)
+
+
+@on_daemon(when=DELETES)
 def new_daemons_stay(write: Write, history: History) -> Finding:
-    """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended or its node no longer suits it."""
-    if write.actor != DAEMONS or not write.deletes:
+    """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended, is one too many, or its node no
+    longer suits it. Otherwise an agent that is slow to start never does."""
+    pod, owner = write.value, controller(write.value)
+    if has_ended(pod):
         return None
-    pod, versions = write.value, history.versions("daemonsets", controller(write.value))
-    is_outdated = any(image(found["spec"]["template"]) != image(pod) for found in versions)
-    return (
-        is_outdated
-        or has_ended(pod)
-        or not all(_suits(state.get("nodes", target(pod)), pod, "NoExecute") for state in history.recent())
-    )
+    twins = _twins(pod, staying_pods(write, history))
+
+    def check(found: Object) -> Finding:
+        latest = _latest_revisions(found, history)
+        if _revision(pod) not in latest or any(not _surges(found) or _are_alike(pod, twin, latest) for twin in twins):
+            return True
+        is_misplaced = not all(_may_stay(pod, found, state) for state in history.recent("nodes"))
+        return expect(is_misplaced, f"its pod on {target(pod)} to stay", "a deletion", found)
+
+    return any_of(map(check, reversed(history.reconciled("daemonsets", owner))))
 
 
-@converged()
-def suited_nodes_have_daemons(history: History) -> bool:
-    """Each node that suits a DaemonSet has one of its pods."""
-    objects = history.objects
-    return all(
-        _suited(objects, found["spec"]["template"]) <= {*map(target, objects.controlled("pods", uid(found)))}
-        for found in objects.all("daemonsets")
-    )
+@converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#how-daemon-pods-are-scheduled")
+def suited_nodes_have_daemons(history: History) -> Finding:
+    """Each node that suits a DaemonSet has one of its pods. Otherwise it lacks its network, storage or monitoring."""
+
+    def check(found: Object) -> Finding:
+        missing = _suited(history.objects, found) - {*map(target, history.objects.controlled("pods", uid(found)))}
+        return expect(not missing, "a pod on each suited node", f"none on {', '.join(sorted(missing))}", found)
+
+    return each_of(check(found) for found in history.objects.all("daemonsets") if not is_deleted(found))
 
 
-@converged()
-def daemons_are_where_they_belong(history: History) -> bool:
-    """No node has two pods of a DaemonSet, or one that does not select it or does not tolerate its NoExecute taints."""
-    pods = [*filter(is_active, history.objects.all("pods"))]
-    are_suited = all(_suits(history.objects.get("nodes", target(pod)), pod, "NoExecute") for pod in pods)
-    return are_suited and len({*map(target, pods)}) == len(pods)
+@converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#updating-a-daemonset")
+def daemons_are_where_they_belong(history: History) -> Finding:
+    """No node has a pod of a DaemonSet that does not select it or does not tolerate its NoExecute taints, nor two except in a
+    surge. Otherwise an agent runs where it was withdrawn."""
+
+    def check(found: Object) -> Finding:
+        pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
+        if misplaced := [name(pod) for pod in pods if not _may_stay(pod, found, history.objects)]:
+            return Violation("pods only on nodes that suit it", ", ".join(misplaced), found)
+        places = {(target(pod), _surges(found) and _revision(pod)) for pod in pods}
+        return expect(len(places) == len(pods), f"{len(places)} pods", len(pods), found)
+
+    return each_of(check(found) for found in history.objects.all("daemonsets") if not is_deleted(found))

@@ -50,6 +50,21 @@ def own_deletions(write: Write, history: History) -> dict[str, Object | None]:
     return {uid(own.value): own.new for own in writes if own.actor == write.actor and own.deletes and own.is_acknowledged}
 
 
+def staying_pods(write: Write, history: History) -> list[Object]:
+    """Return each version of the pods that a controller may take to be active after it has deleted one of them."""
+    deleted = {uid(write.value), *own_deletions(write, history)}
+    cached = history.controlled_versions("pods", controller(write.value))
+    return [pod for pod in cached if is_active(pod) and uid(pod) not in deleted]
+
+
+def knows_additions(write: Write, history: History) -> bool:
+    """Whether a controller's expectations cover all recent pods of an owner. They are only counters, which a pod from another
+    source or a creation without a response puts off."""
+    owner = controller(write.value)
+    additions = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
+    return all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions)
+
+
 @on_replicas(when=CREATES)
 def replicas_not_exceeded(write: Write, history: History) -> Finding:
     """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
@@ -60,11 +75,8 @@ def replicas_not_exceeded(write: Write, history: History) -> Finding:
     if history.count_dependents("pods", owner) <= most:
         return True
     active = sum(map(is_active, history.objects.controlled("pods", owner)))
-    if active > most:
-        # Expectations are counters, which a pod from another source or a creation without a response puts off.
-        additions = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
-        if not all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions):
-            return None
+    if active > most and not knows_additions(write, history):
+        return None
     return expect(active <= most, f"at most {most} active pods", active, versions[-1])
 
 
@@ -76,8 +88,8 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
         return None if is_stale else Violation("a pod that it controls", "an orphan")
     if not (versions := history.reconciled(SETS[write.actor], owner)):
         return None
-    cached = {uid(pod) for pod in history.controlled_versions("pods", owner) if is_active(pod)}
-    staying, least = len(cached - {uid(write.value), *own_deletions(write, history)}), min(map(size, versions))
+    staying = len({*map(uid, staying_pods(write, history))})
+    least = min(map(size, versions))
     return expect(staying >= least, f"at least {least} active pods", staying, versions[-1])
 
 

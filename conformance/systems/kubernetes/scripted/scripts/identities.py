@@ -120,7 +120,8 @@ def stateful_claims() -> Script:
         *(scale(STATEFUL_SETS, 2), patch(PERSISTENT_VOLUME_CLAIMS, "data-web-1", metadata=shared), scale(STATEFUL_SETS, 1)),
         *(remove("web-1"), scale(STATEFUL_SETS, 2), delete(PERSISTENT_VOLUME_CLAIMS, "data-web-0"), remove("web-0")),
     ]
-    return Script([*ORDER, identities.claims_are_retained], setup, actions, [controller(Bugs())])
+    rules = *ORDER, identities.claims_are_retained, identities.ordinals_keep_their_identity
+    return Script(rules, setup, actions, [controller(Bugs())])
 
 
 def unready_ordinals() -> Script:

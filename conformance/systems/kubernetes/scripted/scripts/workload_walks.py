@@ -169,7 +169,7 @@ def _stateful(rounds: int, **spec: Any) -> Script:
     )
     rules = (
         *(*RULES, identities.ordinals_start_in_order, identities.ordinals_end_in_order, identities.ordinals_keep_their_identity),
-        *(identities.claims_are_retained, identities.claims_follow_the_policy),
+        *(identities.claims_are_retained, identities.claims_follow_the_policy, identities.ordinals_are_complete),
         *(identities.used_revisions_stay, identities.revisions_become_current_at_the_end),
     )
     setup = *SETUP, pod("db-1", WEB, BYSTANDER), created
