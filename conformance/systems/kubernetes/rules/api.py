@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import json
 import re
-from fractions import Fraction
+from functools import partial
 
+from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, amounts, total_of, written
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     amount,
     at,
     finalizers,
-    has,
     has_ended,
+    is_active,
     is_deleted,
+    is_healthy,
     items,
     labels,
     name,
@@ -23,12 +25,28 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.extensions import WIDGETS
-from kubeproof.conformance.systems.kubernetes.rules.rule import FORBIDDEN, RESPONSE, Finding, Outcome, converged, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    FORBIDDEN,
+    RESPONSE,
+    SCRIPT,
+    Finding,
+    Outcome,
+    Violation,
+    converged,
+    expect,
+    on,
+)
 
 KINDS = "configmaps", "pods", "replicasets"
+CONCEPTS, QUOTAS = "reference/using-api/api-concepts/", "concepts/policy/resource-quotas/"
+ADMISSION = "reference/access-authn-authz/admission-controllers/"
+STATUS = "concepts/overview/working-with-objects/#object-spec-and-status"
+COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
+"""Each deletion may add and remove these, by its propagation policy."""
+on_request = partial(on, needs=SCRIPT, source=CONCEPTS)
+"""Declares a rule that reads the bodies of requests, in the forms that scripts send."""
 
 
 def _is_about(write: Write) -> bool:
@@ -41,9 +59,10 @@ def _earlier(write: Write, history: History, kind: str) -> list[Write]:
     return [other for other in history.writes[history.read : -1] if other.request is write.request and other.kind == kind]
 
 
-@on(*KINDS)
+@on_request(*KINDS)
 def preconditions_are_kept(write: Write, history: History) -> Finding:
-    """A request that names a UID or a resource version changes no object that has another."""
+    """A request that names a UID or a resource version changes no object that has another.
+    Otherwise it overwrites what its sender has not read."""
     body = write.body
     if write.old is None or not _is_about(write) or not isinstance(body, dict):
         return None
@@ -51,77 +70,101 @@ def preconditions_are_kept(write: Write, history: History) -> Finding:
     is_own = any(other.new is write.old for other in _earlier(write, history, write.kind))  # a deletion may be several writes
     checked = ("uid",) if is_own else ("uid", "resourceVersion")
     wanted = {field: named[field] for field in checked if field in named}
-    return wanted.items() <= write.old["metadata"].items() if wanted else None
+    found = {field: write.old["metadata"][field] for field in wanted}
+    return expect(found == wanted, str(wanted), found) if wanted else None
 
 
-@on(*KINDS)
+@on_request(*KINDS)
 def no_update_is_lost(write: Write, _history: History) -> Finding:
-    """A request that does not replace an object keeps the labels that it does not name, and its UID."""
+    """A request that does not replace an object keeps the labels that it does not name, and its UID.
+    Otherwise it undoes a concurrent write."""
     replaces = write.request.method == "PUT" and write.request.path.endswith(name(write.value))
     if write.old is None or write.new is None or replaces:
         return None
+    if uid(write.old) != uid(write.new):
+        return Violation(f"the UID {uid(write.old)}", uid(write.new))
     others = {key: value for key, value in labels(write.old).items() if f'"{key}"'.encode() not in write.request.body}
-    return others.items() <= labels(write.new).items() and uid(write.old) == uid(write.new)
+    return expect(others.items() <= labels(write.new).items(), f"the labels {others}", labels(write.new))
 
 
-@on("pods", "replicasets")
+@on("pods", "replicasets", when=(UPDATES, DELETES), needs=SCRIPT, source=STATUS)
 def status_and_spec_are_apart(write: Write, _history: History) -> Finding:
-    """A write of the status leaves the spec alone, and the generation rises with each change of the spec but a binding."""
-    if write.old is None or write.new is None or write.request.path.endswith("/binding"):
-        return None
-    if write.old["spec"] == write.new["spec"]:
+    """A write of the status leaves the spec alone, and the generation rises with each change of the spec but a binding.
+    Otherwise controllers miss the change. After an upgrade, a real API server adds new defaults in any write."""
+    if write.old is None or write.new is None or write.old["spec"] == write.new["spec"]:
         return True
-    has_risen = bool(write.new["metadata"]["generation"] > write.old["metadata"]["generation"])
-    return has_risen and not write.request.path.endswith("/status")
+    if write.request.path.endswith("/status"):
+        return Violation("the same spec", write.new["spec"])
+    old, new = (value["metadata"]["generation"] for value in (write.old, write.new))
+    return expect(new > old, f"a generation above {old}", new)
 
 
-@on("pods")
+@on("pods", when=(BINDS, UPDATES, DELETES), source="concepts/workloads/pods/pod-lifecycle/#pod-lifetime")
 def bound_once(write: Write, _history: History) -> Finding:
-    """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate."""
-    if write.old is None or node_of(write.old) == node_of(write.value):
+    """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate. Otherwise it may run twice."""
+    old, new = node_of(write.old), node_of(write.value)
+    if old == new:
         return None
-    return not node_of(write.old) and not is_deleted(write.old) and not at(write.old, "spec", "schedulingGates")
+    is_free = not old and not is_deleted(write.old) and not at(write.old, "spec", "schedulingGates")
+    return expect(is_free, f"the node {old}" if old else "no node while it is deleted or gated", new or "none")
 
 
-@on(*KINDS)
-def deletions_wait(write: Write, _history: History) -> Finding:
-    """A deletion is never taken back, and an object stays while it has a finalizer or a grace period."""
-    if write.old is None or not (is_deleted(write.old) or is_deleted(write.new)):
+@on("pods", "replicasets", when=UPDATES, source=f"{CONCEPTS}#resource-deletion")
+def deletions_are_final(write: Write, _history: History) -> Finding:
+    """An object that is being deleted stays so, and gets neither a longer grace period nor a new finalizer.
+    Otherwise it lives on beside its replacement."""
+    if not is_deleted(write.old):
         return None
+    if not is_deleted(write.new):
+        return Violation("a deletion timestamp", "none")
+    if added := {*finalizers(write.new)} - {*finalizers(write.old)} - COLLECTOR_FINALIZERS:
+        return Violation("no new finalizer", min(added))
+    old, new = _grace_s(write.old), _grace_s(write.new)
+    return expect(new <= old, f"a grace period of at most {old} s", f"{new} s")
+
+
+@on_request(*KINDS, when=(UPDATES, DELETES, REMOVES))
+def deletions_wait(write: Write, history: History) -> Finding:
+    """A deletion is never taken back, and an object stays while it has a finalizer or a grace period.
+    Otherwise nothing cleans up after it."""
+    if write.change == UPDATES:
+        return deletions_are_final.holds(write, history)
+    old, held = write.old or {}, finalizers(write.old)
     if write.new is not None:
-        if not is_deleted(write.old):
-            return {*finalizers(write.old)} <= {*finalizers(write.new)}
-        is_no_later = is_deleted(write.new) and _grace_s(write.new) <= _grace_s(write.old)
-        return is_no_later and {*finalizers(write.new)} <= {*finalizers(write.old)}
+        return expect({*held} <= {*finalizers(write.new)}, f"the finalizers {held}", finalizers(write.new))
     if write.request.method in ("PUT", "PATCH"):
-        has_none = not write.body["metadata"].get("finalizers", finalizers(write.old))
-        return has_none and is_deleted(write.old) and not _grace_s(write.old)
-    is_running = bool(node_of(write.old)) and not has_ended(write.old)
-    options = write.body.get("deleteOptions", write.body)
-    return not finalizers(write.old) and (not is_running or options.get("gracePeriodSeconds") == 0)
+        held = write.body["metadata"].get("finalizers", held)
+        has_grace = not is_deleted(old) or _grace_s(old) > 0
+    else:
+        options = write.body.get("deleteOptions", write.body)
+        has_grace = bool(node_of(old)) and not has_ended(old) and options.get("gracePeriodSeconds") != 0
+    return expect(not held and not has_grace, "no finalizer and no grace period", held or "a grace period")
 
 
-def _grace_s(value: Object) -> int:
+def _grace_s(value: Object | None) -> int:
     return at(value, "metadata", "deletionGracePeriodSeconds") or 0
 
 
-@on(RESPONSE)
+@on_request(RESPONSE)
 def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
-    """When a deletion, an eviction, a binding or a patch of labels succeeds, the object is as it was requested to be."""
-    if outcome.code >= 400 or not (found := re.fullmatch(r"/api/v1/namespaces/default/(\w+)/([^/]+)(.*)", outcome.request.path)):
+    """When a deletion, an eviction, a binding or a patch of labels succeeds, the object is as it was requested to be.
+    Otherwise its sender never repeats it."""
+    if outcome.code >= 400 or not (found := re.fullmatch(r"/api/v1/namespaces/([^/]+)/(\w+)/([^/]+)(.*)", outcome.request.path)):
         return None
-    value, body = history.objects.get(found[1], found[2]), json.loads(outcome.request.body)
-    if outcome.request.method == "DELETE" or found[3] == "/eviction":
-        return is_deleted(value)
-    if found[3] == "/binding":
-        return bool(node_of(value) == body["target"]["name"])
-    return all(labels(value).get(key) == wanted for key, wanted in labels(body).items()) if labels(body) and value else None
+    within, kind, its_name, subresource = found.groups()
+    value, body = history.objects.get(kind, its_name, within), json.loads(outcome.request.body)
+    if outcome.request.method == "DELETE" or subresource == "/eviction":
+        return expect(is_deleted(value), "a deletion timestamp", "none", value)
+    if subresource == "/binding":
+        return expect(node_of(value) == body["target"]["name"], f"the node {body['target']['name']}", node_of(value), value)
+    are_set = all(labels(value).get(key) == wanted for key, wanted in labels(body).items())
+    return expect(are_set, f"the labels {labels(body)}", labels(value), value) if labels(body) and value else None
 
 
-@on(RESPONSE)
+@on(RESPONSE, needs=SCRIPT, source=f"{CONCEPTS}#resource-versions")
 def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     """A read without a version has the latest state. With one, it has a state that is not older, or exactly that one if it
-    asks for it. A list has the objects of the version that it names."""
+    asks for it. A list has the objects of the version that it names. Otherwise a client goes back in time."""
     request, body = outcome.request, outcome.body
     if request.method != "GET" or outcome.code != 200:
         return None
@@ -132,111 +175,146 @@ def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     wanted, (kind, _, its_name) = request.query.get("resourceVersion"), request.path.split("/", 5)[5].partition("/")
     allowed = range(number(int(wanted)) if wanted else history.count, history.count + 1)
     if its_name:
-        return any(
-            at(state.get(kind, its_name), "metadata", "resourceVersion") == _version(body)
-            for state in map(history.state, allowed)
-        )
+        versions = {_version(value) for state in map(history.state, allowed) if (value := state.get(kind, its_name))}
+        return expect(_version(body) in versions, f"a version among {sorted(versions)}", _version(body), body)
     state = history.state(number(int(_version(body))))
-    is_allowed = state.number in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]
-    return is_allowed and sorted(map(_version, body["items"])) == sorted(map(_version, state.all(kind)))
+    if state.number not in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]:
+        return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _version(body))
+    stored, listed = sorted(map(_version, state.all(kind))), sorted(map(_version, body["items"]))
+    return expect(listed == stored, f"{kind} with the versions {stored}", listed)
 
 
 def _version(value: Object) -> str:
     return str(value["metadata"]["resourceVersion"])
 
 
-@on("pods", "poddisruptionbudgets")
+@on_request("pods", "poddisruptionbudgets", source="concepts/scheduling-eviction/api-eviction/")
 def evictions_are_counted(write: Write, history: History) -> Finding:
-    """The eviction of a ready pod first takes a disruption that an up-to-date budget allows, and notes the pod there."""
+    """The eviction of a ready pod first takes a disruption that an up-to-date budget allows, and notes the pod there.
+    Otherwise concurrent evictions exceed the budget."""
     if not write.request.path.endswith("/eviction") or write.old is None:
         return None
     if write.kind == "pods":
-        budgets = history.objects.all("poddisruptionbudgets")
-        is_covered = has(write.old, "Ready") and any(selects(each["spec"]["selector"], labels(write.old)) for each in budgets)
-        return bool(_earlier(write, history, "poddisruptionbudgets")) if is_covered and not is_deleted(write.old) else None
+        budgets = history.objects.all("poddisruptionbudgets", namespace(write.old))
+        if not is_healthy(write.old) or not any(selects(at(each, "spec", "selector"), labels(write.old)) for each in budgets):
+            return None
+        return expect(_earlier(write, history, "poddisruptionbudgets"), "an update of its budget first", "none")
     old, new = write.old["status"], write.value["status"]
     is_noted = {*new["disruptedPods"]} == {*old.get("disruptedPods", ()), name(write.body)}
     is_current = old["observedGeneration"] == write.old["metadata"]["generation"]
-    return bool(is_noted and is_current and 0 <= new["disruptionsAllowed"] == old["disruptionsAllowed"] - 1)
+    is_taken = is_noted and is_current and 0 <= new["disruptionsAllowed"] == old["disruptionsAllowed"] - 1
+    return expect(is_taken, f"a current status with one disruption for {name(write.body)} taken from {old}", new)
 
 
-def usage(objects: Objects, resource: str) -> Fraction:
-    """Return how much the objects use of a resource of a quota."""
-    pods = [pod for pod in objects.all("pods") if not has_ended(pod)]
-    if resource.startswith("requests."):
-        containers = [container for pod in pods for container in pod["spec"]["containers"]]
-        return Fraction(sum(amount(at(each, "resources", "requests", resource.removeprefix("requests."))) for each in containers))
-    counted = pods if resource == "pods" else objects.all(resource)
-    return Fraction(sum(namespace(value) == "default" for value in counted))
+def _usage(resource: str, kind: str, values: list[Object]) -> int:
+    """Return how much some objects of a kind use of a resource of a quota."""
+    if resource == kind:
+        return len(values) * ONE
+    part, _, its_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
+    if kind != "pods" or part not in ("requests", "limits"):
+        return 0
+    return sum(total_of(pod["spec"], part).get(its_name, 0) for pod in values)
 
 
-@on("pods", "configmaps")
+def _unscoped(quotas: list[Object]) -> list[Object]:
+    return [quota for quota in quotas if not at(quota, "spec", "scopes") and not at(quota, "spec", "scopeSelector")]
+
+
+@on("pods", "configmaps", when=CREATES, reads="resourcequotas", source=QUOTAS)
 def quotas_are_kept(write: Write, history: History) -> Finding:
-    """No object is created beyond a ResourceQuota."""
-    limits = [limit for quota in history.objects.all("resourcequotas") for limit in quota["spec"]["hard"].items()]
-    return all(usage(history.objects, resource) <= amount(hard) for resource, hard in limits) if write.creates else None
+    """No object is created beyond a ResourceQuota without scopes. Otherwise one namespace takes the capacity of others."""
+    objects, kind = history.objects, write.kind
+    quotas = _unscoped(objects.all("resourcequotas", namespace(write.value)))
+    for quota in quotas:
+        values = [*filter(is_active, objects.all(kind, namespace(quota)))]
+        # Admission reads the limits in the status, from a cache.
+        limits = [amounts(at(version, "status", "hard")) for version in history.versions("resourcequotas", uid(quota))]
+        for resource, limit in limits[-1].items():
+            used = _usage(resource, kind, values)
+            if _usage(resource, kind, [write.value]) and all(used > cached.get(resource, used) for cached in limits):
+                return Violation(f"at most {written(limit)} {resource}", written(used), quota)
+    return True if quotas else None
 
 
-@converged()
-def quotas_show_the_usage(history: History) -> bool:
-    """The status of a ResourceQuota has what the objects use."""
-    quotas = history.objects.all("resourcequotas")
-    used = [(resource, at(quota, "status", "used", resource)) for quota in quotas for resource in quota["spec"]["hard"]]
-    return all(amount(shown) == usage(history.objects, resource) for resource, shown in used)
+@converged("resourcequotas", "pods", "configmaps", source=QUOTAS)
+def quotas_show_the_usage(history: History) -> Finding:
+    """The status of a ResourceQuota without scopes has what pods and ConfigMaps use. Otherwise it admits too many or too few."""
+    for quota in _unscoped(history.objects.all("resourcequotas")):
+        for resource in {"pods", "configmaps", "requests.cpu", "requests.memory"}.intersection(at(quota, "spec", "hard") or ()):
+            kind = "configmaps" if resource == "configmaps" else "pods"
+            values = [value for value in history.objects.all(kind, namespace(quota)) if not has_ended(value)]
+            # A pod that is being deleted ceases to count some time after its grace period.
+            least, most = _usage(resource, kind, [*filter(is_active, values)]), _usage(resource, kind, values)
+            used = amounts(at(quota, "status", "used")).get(resource, 0)
+            if not least <= used <= most:
+                return Violation(f"a usage of {written(most)} {resource}", written(used), quota)
+    return True
 
 
-@on("services")
-def addresses_are_unique(_write: Write, history: History) -> bool:
-    """No two Services have the same cluster IP or the same node port."""
-    specs = [service["spec"] for service in history.objects.all("services")]
-    taken = [spec.get(field) for spec in specs for field in ("clusterIP", "healthCheckNodePort")]
-    taken += [number for spec in specs for number in {port.get("nodePort") for port in spec["ports"]}]
-    taken = [number for number in taken if number not in (None, "None")]
-    return len(taken) == len({*taken})
+def _addresses(service: Object | None) -> set[str]:
+    spec = at(service, "spec") or {}
+    ports = [spec.get("healthCheckNodePort"), *(port.get("nodePort") for port in items(spec, "ports"))]
+    return {str(each) for each in (spec.get("clusterIP"), *items(spec, "clusterIPs"), *ports) if each and each != "None"}
 
 
-@on("pods", "configmaps")
-def namespaces_are_open(write: Write, history: History) -> Finding:
-    """An object is created only in a namespace that existed, and was not being deleted, when the request arrived."""
-    return (
-        any(not is_deleted(state.get("namespaces", namespace(write.value))) for state in history.fresh())
-        if write.creates
-        else None
-    )
-
-
-@on("pods")
-def pods_are_admissible(write: Write, history: History) -> Finding:
-    """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist."""
-    if not write.creates:
+@on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
+def addresses_are_unique(write: Write, history: History) -> Finding:
+    """No two Services have the same cluster IP or the same node port. Otherwise the traffic of one reaches the other."""
+    if not (added := _addresses(write.new) - _addresses(write.old)):
         return None
+    for other in history.objects.all("services"):
+        if uid(other) != uid(write.value) and (shared := added & _addresses(other)):
+            return Violation("a free address or port", f"{min(shared)}, which {namespace(other)}/{name(other)} has")
+    return True
+
+
+@on("pods", "configmaps", when=CREATES, reads="namespaces", source=f"{ADMISSION}#namespacelifecycle")
+def namespaces_are_open(write: Write, history: History) -> Finding:
+    """An object is created only in a namespace that existed, and was not being deleted, when the request arrived.
+    Otherwise it outlives its namespace."""
+    is_open = any(not is_deleted(state.get("namespaces", namespace(write.value), "")) for state in history.fresh("namespaces"))
+    return expect(is_open, "an active namespace", "one that is deleted")
+
+
+@on("pods", when=CREATES, needs=SCRIPT, source=ADMISSION)
+def pods_are_admissible(write: Write, history: History) -> Finding:
+    """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist.
+    Otherwise these policies bind no pod. The flags of a real API server may exempt it."""
     objects, spec, within = history.objects, write.value["spec"], namespace(write.value)
-    ranges = [limit for found in objects.all("limitranges") if namespace(found) == within for limit in found["spec"]["limits"]]
-    sizes = [amount(at(container, "resources", "limits", "cpu")) for container in spec["containers"]]
-    is_within = all(amount(limit["min"]["cpu"]) <= size <= amount(limit["max"]["cpu"]) for limit in ranges for size in sizes)
+    for limit in (limit for found in objects.all("limitranges", within) for limit in found["spec"]["limits"]):
+        for size in (at(container, "resources", "limits", "cpu") for container in spec["containers"]):
+            if not amount(limit["min"]["cpu"]) <= amount(size) <= amount(limit["max"]["cpu"]):
+                return Violation(f"a limit from {limit['min']['cpu']} to {limit['max']['cpu']} cpu", size)
     containers = spec["containers"] + items(spec, "initContainers")
     is_privileged = spec.get("hostNetwork") or any(at(container, "securityContext", "privileged") for container in containers)
-    is_guarded = "pod-security.kubernetes.io/enforce" in labels(objects.get("namespaces", within))
+    if is_privileged and (level := labels(objects.get("namespaces", within)).get("pod-security.kubernetes.io/enforce")):
+        return Violation(f"a pod of the level {level}", "a privileged one")
+    if not objects.get("serviceaccounts", spec["serviceAccountName"], within):
+        return Violation("a service account that exists", spec["serviceAccountName"])
     priority = at(objects.get("priorityclasses", spec["priorityClassName"]), "value") if "priorityClassName" in spec else 0
-    has_account = objects.get("serviceaccounts", spec["serviceAccountName"], within) is not None
-    return is_within and not (is_privileged and is_guarded) and has_account and spec["priority"] == priority
+    return expect(spec["priority"] == priority, f"the priority {priority}", spec["priority"])
 
 
-@on(FORBIDDEN)
-def forbidden_requests_fail(outcome: Outcome, _history: History) -> bool:
-    """A request that a limit, a quota, a role, a policy or a budget forbids is rejected. A dry run changes nothing."""
-    is_dry = "dryRun" in outcome.request.query or b"dryRun" in outcome.request.body
-    return not outcome.has_written if is_dry else outcome.code >= 400
+@on_request(FORBIDDEN, source="concepts/security/controlling-access/")
+def forbidden_requests_fail(outcome: Outcome, _history: History) -> Finding:
+    """A request that a limit, a quota, a role, a policy or a budget forbids is rejected. A dry run changes nothing.
+    Otherwise these protect nothing."""
+    if "dryRun" in outcome.request.query or b"dryRun" in outcome.request.body:
+        return expect(not outcome.has_written, "no write", "one")
+    return expect(outcome.code >= 400, "a rejection", f"the status {outcome.code}")
 
 
-@on(
+@on_request(
     *("customresourcedefinitions", WIDGETS, "nodes", "persistentvolumes", "persistentvolumeclaims"),
     *("resourcequotas", "poddisruptionbudgets", "deployments", "statefulsets", "daemonsets", "jobs", "pods"),
+    source=STATUS,
 )
 def subresources_keep_to_their_part(write: Write, _history: History) -> Finding:
-    """A request to the subresource `status` leaves the spec alone. One to the object leaves the status alone."""
+    """A request to the subresource `status` leaves the spec alone. One to the object leaves the status alone.
+    Otherwise the permission for one part covers the other."""
     if write.old is None or write.new is None or write.request.method != "PATCH":
         return None
     if write.request.path.endswith("/status"):
-        return bool(write.old["spec"] == write.new["spec"])
-    return all(at(write.old, "status", field) == at(write.new, "status", field) for field in write.body.get("status", ()))
+        return expect(write.old["spec"] == write.new["spec"], "the same spec", write.new["spec"])
+    is_same = all(at(write.old, "status", field) == at(write.new, "status", field) for field in write.body.get("status", ()))
+    return expect(is_same, "the same status", write.new.get("status"))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import combinations
+from functools import partial
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -23,11 +23,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, Write
 from kubeproof.conformance.systems.kubernetes.rules import placement
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import MACHINES, SCRIPT, Finding, Violation, converged, expect, on
 
-KUBELET = "kubelet"
+LIFECYCLE = "concepts/workloads/pods/pod-lifecycle/"
+on_report = partial(on, "pods", by=KUBELET, needs=(MACHINES, SCRIPT), source=LIFECYCLE)
+"""Declares a rule that compares a write with its machine. Only in a script does a report arrive before the machine changes."""
 
 
 def _running(history: History, pod: Object) -> set[str]:
@@ -48,86 +50,101 @@ def _exit_code(status: Object, state: str = "state") -> int | None:
     return code
 
 
-@on("pods")
+@on_report()
 def containers_end_first(write: Write, history: History) -> Finding:
-    """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod."""
-    if write.actor != KUBELET or not (write.request.method == "DELETE" or has_ended(write.value)):
+    """A kubelet removes a pod, or reports it terminated, only when its containers have stopped, and only a deleted pod.
+    Otherwise they run beside those of its replacement."""
+    if write.request.method != "DELETE" and not has_ended(write.value):
         return None
-    return not _running(history, write.value) and not write.deletes
+    if write.deletes:
+        return Violation("a pod that is being deleted", "an active one")
+    running = _running(history, write.value)
+    return expect(not running, "no running container", sorted(running))
 
 
-@on("pods")
+@on_report(reads="nodes", source="concepts/scheduling-eviction/assign-pod-node/#nodename")
 def machines_have_capacity(write: Write, history: History) -> Finding:
-    """The pods whose containers run on a machine fit its node's resources, host ports, labels and NoExecute taints."""
-    if write.actor != KUBELET or not (node := history.objects.get("nodes", node_of(write.value))):
+    """The pods whose containers run on a machine fit its node's resources, host ports, labels and NoExecute taints.
+    Otherwise a pod that bypasses the scheduler takes what others have."""
+    if not (node := history.objects.get("nodes", node_of(write.value))):
         return None
     pods = _with_containers(history)
     running = Objects({"nodes": {("", name(node)): node}, "pods": {(uid(pod), name(pod)): pod for pod in pods}})
     filters = placement.capacity_is_kept, placement.ports_are_exclusive, placement.nodes_are_selected
-    are_tolerated = all(tolerations(pod, taint) for pod in pods for taint in taints(node, "NoExecute"))
-    return are_tolerated and all(placement.find_violation(pod, node, running, filters) is None for pod in pods)
+    for pod in pods:
+        if not all(tolerations(pod, taint) for taint in taints(node, "NoExecute")):
+            return Violation("no running container under a NoExecute taint", sorted(_running(history, pod)), pod)
+        if (violation := placement.find_violation(pod, node, running, filters)) is not None:
+            return violation._replace(about=violation.about or pod)
+    return True
 
 
-@on("pods")
+@on_report(source="concepts/workloads/pods/init-containers/#detailed-behavior")
 def containers_start_in_order(write: Write, history: History) -> Finding:
-    """A container starts only when the init containers before it have succeeded, and the sidecars before it have started."""
+    """A container starts only when the init containers before it have succeeded, and the sidecars before it have started.
+    Otherwise it lacks what they prepare."""
     pod = write.value
-    if write.actor != KUBELET or not (inits := items(pod, "spec", "initContainers")):
+    if not (inits := items(pod, "spec", "initContainers")):
         return None
     statuses, running = items(pod, "status", "initContainerStatuses"), _running(history, pod)
     for number, (init, status) in enumerate(zip(inits, statuses, strict=True)):
         has_run = _exit_code(status) is not None or _exit_code(status, "lastState") is not None
         is_passed = status["started"] or (has_run and init["image"] != "hangs") if is_sidecar(init) else _exit_code(status) == 0
-        if not is_passed and running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}:
-            return False
+        early = running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}
+        if early and not is_passed:
+            return Violation(f"no container before {init['name']} has passed", sorted(early))
     return True
 
 
-@on("pods")
+@on_report(needs=SCRIPT, source=f"{LIFECYCLE}#restart-policy")
 def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
-    """A container is restarted only as the restartPolicy says. An init container that has succeeded does not run again."""
+    """A container is restarted only as the restartPolicy says. An init container that has succeeded does not run again.
+    Otherwise work is done twice. A real kubelet does that when it loses the sandbox of a pod."""
     pod = write.value
-    policy, sidecars = (
-        pod["spec"]["restartPolicy"],
-        [init["name"] for init in items(pod, "spec", "initContainers") if is_sidecar(init)],
-    )
+    policy = pod["spec"]["restartPolicy"]
+    sidecars = [init["name"] for init in items(pod, "spec", "initContainers") if is_sidecar(init)]
     limited = [status for status in items(pod, "status", "initContainerStatuses") if status["name"] not in sidecars]
     limited += items(pod, "status", "containerStatuses") if policy != "Always" else []
-    restarted = [status for status in limited if status["restartCount"]]
-    return policy != "Never" and all(_exit_code(status, "lastState") for status in restarted) if restarted else None
+    codes = {status["name"]: _exit_code(status, "lastState") for status in limited if status["restartCount"]}
+    is_allowed = policy != "Never" and all(codes.values())
+    return expect(is_allowed, f"the restarts of the policy {policy}", f"some after the exit codes {codes}") if codes else None
 
 
-@on("pods")
+@on_report(source=f"{LIFECYCLE}#pod-readiness-gate")
 def ready_pods_serve(write: Write, history: History) -> Finding:
-    """A pod is reported ready only if its gates are open, and its containers and sidecars run and have passed their probes."""
+    """A pod is reported ready only if its gates are open, and its containers and sidecars run and have passed their probes.
+    Otherwise it gets traffic that it cannot serve."""
     pod = write.value
-    if write.actor != KUBELET or not has(pod, "Ready"):
+    if not has(pod, "Ready"):
         return None
-    serving = [*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))]
-    delays = [at(container, "readinessProbe", "initialDelaySeconds") or 0 for container in serving]
-    has_waited = seconds(pod["status"]["startTime"]) + max(delays) <= history.now
-    are_open = all(has(pod, gate["conditionType"]) for gate in items(pod, "spec", "readinessGates"))
-    running = _running(history, pod)
-    return has_waited and are_open and all(its["name"] in running and its["image"] not in ("unready", "hangs") for its in serving)
+    running, age_s = _running(history, pod), history.now - seconds(pod["status"]["startTime"])
+    closed = [gate["conditionType"] for gate in items(pod, "spec", "readinessGates") if not has(pod, gate["conditionType"])]
+    for container in (*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))):
+        is_probed = age_s >= (at(container, "readinessProbe", "initialDelaySeconds") or 0)
+        if not is_probed or container["name"] not in running or container["image"] in ("unready", "hangs"):
+            return Violation(f"no readiness before its container {container['name']} serves", "Ready")
+    return expect(not closed, "no closed readiness gate", closed)
 
 
-@on("pods")
+@on_report(by=(), needs=SCRIPT, source=f"{LIFECYCLE}#pod-phase")
 def pods_end_for_a_reason(write: Write, history: History) -> Finding:
-    """A pod succeeds only if all its containers have, and fails only if none may be restarted. Its end is final."""
-    pod = write.value
+    """A pod succeeds only if all its containers have, and fails only if none may be restarted. Its end is final.
+    Otherwise its Job counts it wrongly. A real kubelet also fails the pods that it evicts."""
+    pod, phase = write.value, write.value["status"]["phase"]
     if write.old is not None and has_ended(write.old):
-        return bool(pod["status"]["phase"] == write.old["status"]["phase"])
+        return expect(phase == write.old["status"]["phase"], f"the phase {write.old['status']['phase']}", phase)
     if write.actor != KUBELET or not has_ended(pod) or "startTime" not in pod["status"]:  # a rejected pod has not started
         return None
     codes, policy = [*map(_exit_code, items(pod, "status", "containerStatuses"))], pod["spec"]["restartPolicy"]
-    if pod["status"]["phase"] == "Succeeded":
-        return all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod))
+    expected = f"the phase that the exit codes {codes} have under the policy {policy}"
+    if phase == "Succeeded":
+        return expect(all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod)), expected, phase)
     has_failure = any(map(_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
     is_killed = any(status["image"] == "app" and _exit_code(status) for status in pod["status"]["containerStatuses"])
     ends = [at(status, "state", "terminated", "finishedAt") for status in pod["status"]["containerStatuses"]]
     was_punctual = policy != "Always" and not has_failure and all(end and not is_overdue(pod, seconds(end)) for end in ends)
     is_late = is_overdue(pod, history.now) and not was_punctual
-    return is_deleted(pod) or is_late or (policy == "Never" and has_failure and not is_killed)
+    return expect(is_deleted(pod) or is_late or (policy == "Never" and has_failure and not is_killed), expected, phase)
 
 
 def is_overdue(pod: Object, now: float) -> bool:
@@ -135,15 +152,18 @@ def is_overdue(pod: Object, now: float) -> bool:
     return bool(seconds(pod["status"]["startTime"]) + pod["spec"].get("activeDeadlineSeconds", inf) <= now)
 
 
-@on("pods")
-def pod_addresses_are_unique(write: Write, history: History) -> Finding:
-    """No two pods whose containers run have the same address."""
+@on_report(source="concepts/services-networking/#the-kubernetes-network-model")
+def pod_addresses_are_unique(_write: Write, history: History) -> Finding:
+    """No two pods whose containers run have the same address. Otherwise the traffic of one reaches the other."""
     addresses = [address for pod in _with_containers(history) if (address := at(pod, "status", "podIP"))]
-    return all(one != other for one, other in combinations(addresses, 2)) if write.actor == KUBELET else None
+    return expect(len({*addresses}) == len(addresses), "an address for each running pod", sorted(addresses))
 
 
-@converged()
-def no_container_is_left(history: History) -> bool:
-    """No container runs for a pod that is deleted, has ended, or has passed its deadline."""
-    pods = [history.objects.with_uid("pods", uid(pod)) for pod in _with_containers(history)]
-    return all(pod is not None and is_active(pod) and not is_overdue(pod, history.now) for pod in pods)
+@converged("pods", needs=(MACHINES, SCRIPT), source=f"{LIFECYCLE}#pod-termination")
+def no_container_is_left(history: History) -> Finding:
+    """No container runs for a pod that is deleted, has ended, or has passed its deadline.
+    Otherwise it uses capacity that the scheduler takes for free."""
+    for pod in _with_containers(history):
+        if not history.objects.with_uid("pods", uid(pod)) or not is_active(pod) or is_overdue(pod, history.now):
+            return Violation("no running container", sorted(_running(history, pod)), pod)
+    return True

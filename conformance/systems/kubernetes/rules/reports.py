@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from math import inf
+from typing import TYPE_CHECKING
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
@@ -20,9 +21,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.containers import KUBELET, is_overdue
-from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, Finding, on
-from kubeproof.impl.node.containers import Container
+from kubeproof.conformance.systems.kubernetes.rules.containers import LIFECYCLE, is_overdue, on_report
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, SCRIPT, Finding, Violation, expect
+
+if TYPE_CHECKING:
+    from kubeproof.impl.node.containers import Container
 
 
 def _statuses(pod: Object | None) -> dict[str, Object]:
@@ -62,25 +65,29 @@ def _is_reported_truly(pod: Object, history: History) -> bool:
     return has_ended(pod) or (not is_over and pod["status"]["phase"] == ("Running" if have_started else "Pending"))
 
 
-@on("pods", CONVERGED)
+@on_report(CONVERGED, source=f"{LIFECYCLE}#container-states")
 def pods_are_reported_truly(write: Write | None, history: History) -> Finding:
-    """The phase of a pod and the states of its containers are those on its machine, in each report and in the end."""
-    if write is None:
-        pods = history.objects.all("pods")
-    elif write.actor == KUBELET and write.request.path.endswith("/status"):
-        pods = [write.value]
-    else:
+    """The phase of a pod and the states of its containers are those on its machine, in each report and in the end.
+    Otherwise controllers act on a pod that does not exist."""
+    if write and not write.request.path.endswith("/status"):
         return None
-    known = [pod for pod in pods if uid(pod) in history.machines[node_of(pod)].pods]
-    return all(_is_reported_truly(pod, history) for pod in known if write or not has_ended(pod))
+    pods = [write.value] if write else [pod for pod in history.objects.all("pods") if not has_ended(pod)]
+    for pod in pods:
+        if uid(pod) in history.machines[node_of(pod)].pods and not _is_reported_truly(pod, history):
+            return Violation("the status that it has on its machine", pod["status"], pod)
+    return True
 
 
-@on("pods")
+@on_report(needs=SCRIPT, source=f"{LIFECYCLE}#container-state-terminated")
 def ends_are_final(write: Write, _history: History) -> Finding:
-    """A container that has ended keeps its exit code and its times until it is restarted."""
-    new = _statuses(write.value)
-    ended = [(old, new[key]) for key, old in _statuses(write.old).items() if _end(old)]
-    return all(now["restartCount"] > old["restartCount"] or _end(now) == _end(old) for old, now in ended) if ended else None
+    """A container that has ended keeps its exit code and its times until it is restarted.
+    Otherwise a failure policy reads the wrong code. A real kubelet replaces them if its runtime loses the container."""
+    statuses = _statuses(write.value)
+    ended = [(old, statuses[key]) for key, old in _statuses(write.old).items() if _end(old)]
+    for old, new in ended:
+        if new["restartCount"] <= old["restartCount"] and _end(new) != _end(old):
+            return Violation(f"the end {_end(old)} of {old['name']}", _end(new))
+    return True if ended else None
 
 
 def _patience_s(spec: Object) -> float:
@@ -89,11 +96,13 @@ def _patience_s(spec: Object) -> float:
     return probe.get("initialDelaySeconds", 0) + (probe["failureThreshold"] - 1) * probe["periodSeconds"] if probe else inf
 
 
-@on("pods")
+@on_report()
 def containers_end_for_a_reason(write: Write, history: History) -> Finding:
-    """A container runs until its work is done, unless its pod ends, its image is replaced, or its probes keep failing."""
-    pod, outcomes = write.value, []
-    if write.actor != KUBELET or is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
+    """A container runs until its work is done, unless its pod ends, its image is replaced, or its probes keep failing.
+    Otherwise its work is lost."""
+    pod = write.value
+    finding: Finding = None
+    if is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
         return None
     before, statuses = _statuses(write.old), _statuses(pod)
     for key, spec in _specs(pod).items():
@@ -103,50 +112,59 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
             how, lasted_s = history.machines[node_of(pod)].behaviours(pod, spec), history.now - seconds(end["startedAt"])
             is_done = lasted_s >= how.ends_s and end["exitCode"] == how.exit_code
             is_killed = old["image"] != spec["image"] or (not how.is_alive and lasted_s > _patience_s(spec))
-            outcomes.append(is_done or is_killed or (is_sidecar(spec) and has_ended(pod)))
-    return all(outcomes) if outcomes else None
+            if not (is_done or is_killed or (is_sidecar(spec) and has_ended(pod))):
+                return Violation(f"that {key} still runs", f"the exit code {end['exitCode']} after {lasted_s:g} s")
+            finding = True
+    return finding
 
 
-@on("pods")
+@on_report(source=f"{LIFECYCLE}#container-probes")
 def probes_come_first(write: Write, history: History) -> Finding:
-    """A container counts as started and as ready only when its probes can have succeeded often enough since its last start."""
-    specs, outcomes = _specs(write.value), []
+    """A container counts as started and as ready only when its probes can have succeeded often enough since its last start.
+    Otherwise it gets traffic too early."""
+    specs = _specs(write.value)
+    finding: Finding = None
     for key, status in _statuses(write.value).items():
-        if write.actor == KUBELET and (since := at(status, "state", "running", "startedAt")):
+        if since := at(status, "state", "running", "startedAt"):
             how = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
             startup, readiness = (specs[key].get(probe) for probe in ("startupProbe", "readinessProbe"))
             start_s = (startup.get("initialDelaySeconds", 0) if how.is_alive else inf) if startup else 0
             repeats_s = (readiness["successThreshold"] - 1) * readiness["periodSeconds"] if readiness else 0
             ready_s = max(start_s, how.ready_s, (at(readiness, "initialDelaySeconds") or 0) + repeats_s) if how.is_ready else inf
             age_s = history.now - seconds(since)
-            outcomes += [age_s >= least_s for field, least_s in (("started", start_s), ("ready", ready_s)) if status[field]]
-    return all(outcomes) if outcomes else None
+            for field, least_s in ("started", start_s), ("ready", ready_s):
+                if status[field] and not (
+                    finding := expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
+                ):
+                    return finding
+    return finding
 
 
-def _shows_its_machine(node: Object, history: History) -> bool:
+def _check_node(node: Object, history: History) -> Finding:
     machine = history.machines[name(node)]
     wanted = {f"{each}Pressure": f"{each}Pressure" in machine.pressures for each in ("Memory", "Disk", "PID")}
-    are_true = all(
-        condition(node, key).get("status") == str(is_so) for key, is_so in (wanted | {"Ready": machine.is_ready}).items()
-    )
-    return are_true and node["status"]["allocatable"] == machine.capacity
+    for key, is_so in (wanted | {"Ready": machine.is_ready}).items():
+        if (status := condition(node, key).get("status")) != str(is_so):
+            return Violation(f"{key}={is_so}", status, node)
+    return expect(node["status"]["allocatable"] == machine.capacity, str(machine.capacity), node["status"]["allocatable"], node)
 
 
-@on("nodes", "leases", "pods", CONVERGED)
+@on_report("nodes", "leases", CONVERGED, source="reference/node/node-status/#heartbeats")
 def heartbeats_are_true(write: Write | None, history: History) -> Finding:
     """A node has the conditions and the capacity of its machine. Its Lease has the time of the last renewal, which is at most a
-    quarter of its duration ago. A kubelet that is cut off writes nothing."""
+    quarter of its duration ago. A kubelet that is cut off writes nothing. Otherwise the wrong nodes are taken for dead."""
     if write is None:
-        leases = [history.objects.get("leases", key, "kube-node-lease") for key in history.machines]
-        are_new = all(lease and history.now - _renewal(lease) <= lease["spec"]["leaseDurationSeconds"] / 4 for lease in leases)
-        return are_new and all(_shows_its_machine(node, history) for node in history.objects.all("nodes"))
-    if write.actor != KUBELET:
-        return None
+        for key in history.machines:
+            lease = history.objects.get("leases", key, "kube-node-lease")
+            if not lease or history.now - _renewal(lease) > lease["spec"]["leaseDurationSeconds"] / 4:
+                return Violation(f"a recent renewal of the Lease of {key}", at(lease, "spec", "renewTime"))
+        findings = (_check_node(node, history) for node in history.objects.all("nodes"))
+        return next((finding for finding in findings if not finding), True)
     if history.machines[node_of(write.value) or name(write.value)].is_cut_off:
-        return False
+        return Violation("no write of a kubelet that is cut off", "one")
     if write.kind == "leases":
-        return abs(_renewal(write.value) - history.now) < 1
-    return write.kind == "pods" or _shows_its_machine(write.value, history)
+        return expect(abs(_renewal(write.value) - history.now) < 1, "the present time", write.value["spec"]["renewTime"])
+    return True if write.kind == "pods" else _check_node(write.value, history)
 
 
 def _renewal(lease: Object) -> float:

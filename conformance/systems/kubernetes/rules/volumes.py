@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     ZONE,
     Object,
     amount,
     at,
     claims,
+    controller,
+    finalizers,
     is_deleted,
     items,
     labels,
@@ -18,12 +22,20 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, converged, on
-from kubeproof.impl.cloud.provisioner import DRIVER
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, KUBELET, SCHEDULER, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, converged, expect, on
 
-VOLUMES, CLAIMS = "persistentvolumes", "persistentvolumeclaims"
-ATTACHMENTS = "volumeattachments"
+VOLUMES, CLAIMS, ATTACHMENTS = "persistentvolumes", "persistentvolumeclaims", "volumeattachments"
+BINDER, RESIZER = "persistent-volume-binder", "external-resizer"
+DRIVER = "disk.kubeproof.io"
+"""The provisioner of the reference's cloud. Logs do not tell those of real clouds from users."""
+PAGE = "concepts/storage/persistent-volumes/"
+on_binding = partial(on, when=UPDATES, source=f"{PAGE}#binding")
+on_disk = partial(on, VOLUMES, needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
+
+
+def _annotation(value: Object | None, key: str) -> str:
+    return at(value, "metadata", "annotations", key) or ""
 
 
 def claimant(volume: Object | None) -> str:
@@ -33,130 +45,180 @@ def claimant(volume: Object | None) -> str:
 
 def bound_volume(claim: Object | None) -> str:
     """Return the name of the volume to which a claim is bound, or ""."""
-    return at(claim, "spec", "volumeName") if at(claim, "metadata", "annotations", "pv.kubernetes.io/bind-completed") else ""
+    return (at(claim, "spec", "volumeName") or "") if _annotation(claim, "pv.kubernetes.io/bind-completed") else ""
+
+
+def _class_of(value: Object) -> str:
+    return _annotation(value, "volume.beta.kubernetes.io/storage-class") or value["spec"].get("storageClassName") or ""
+
+
+def _capacity(value: Object | None, part: str = "spec") -> str | None:
+    return at(value, part, "capacity", "storage") or None
 
 
 def satisfies(volume: Object, claim: Object) -> bool:
     """Whether a volume has the size, modes, class and labels that a claim requests, and is reserved for no other."""
     offered, wanted = volume["spec"], claim["spec"]
-    is_named = at(offered, "claimRef", "name") == name(claim) or wanted.get("volumeName") == name(volume)
+    reservation = offered.get("claimRef")
+    if reservation and (reservation.get("namespace"), reservation.get("name")) != (namespace(claim), name(claim)):
+        return False
+    is_named = wanted.get("volumeName") == name(volume)
     return (
-        amount(offered["capacity"]["storage"]) >= amount(wanted["resources"]["requests"]["storage"])
-        and {*wanted["accessModes"]} <= {*offered["accessModes"]}
-        and offered["volumeMode"] == wanted["volumeMode"]
-        and offered.get("volumeAttributesClassName") == wanted.get("volumeAttributesClassName")
-        and at(offered, "claimRef", "namespace") in (None, namespace(claim))
-        and offered.get("storageClassName", "") == wanted.get("storageClassName", "")
-        and (is_named or selects(wanted.get("selector", {}), labels(volume)))
-        and at(offered, "claimRef", "name") in (None, name(claim))
+        amount(_capacity(volume)) >= amount(at(wanted, "resources", "requests", "storage"))
+        and {*items(wanted, "accessModes")} <= {*items(offered, "accessModes")}
+        and offered.get("volumeMode", "Filesystem") == wanted.get("volumeMode", "Filesystem")
+        and offered.get("volumeAttributesClassName", "") == wanted.get("volumeAttributesClassName", "")
+        and (bool(reservation) or _class_of(volume) == _class_of(claim))
+        and (bool(reservation) or is_named or selects(wanted.get("selector", {}), labels(volume)))
     )
 
 
-@on(VOLUMES)
+def _may_get(claim: Object, volume: Object) -> bool:
+    """The binder checks nothing if the two name each other, or if the claim was restored as bound (pv_controller.go)."""
+    if at(claim, "spec", "volumeName") == name(volume):
+        reserved_for = at(volume, "spec", "claimRef", "name")
+        if reserved_for == name(claim) or (bound_volume(claim) and not reserved_for):
+            return True
+    return not is_deleted(volume) and satisfies(volume, claim)
+
+
+@on_binding(VOLUMES, by=(BINDER, SCHEDULER), reads=CLAIMS)
 def volumes_keep_their_claim(write: Write, history: History) -> Finding:
-    """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another."""
-    was, is_ = claimant(write.old), claimant(write.new)
-    if write.old is None or write.new is None or was == is_:
+    """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another, or to
+    be recycled. Otherwise a pod gets the data of another."""
+    old, new = claimant(write.old), claimant(write.new)
+    if write.old is None or old == new:
         return None
-    if was:
-        return not is_ and at(history.objects.with_uid(CLAIMS, was), "spec", "volumeName") not in (None, name(write.old))
-    return not is_deleted(write.old) and any(satisfies(write.old, claim) for claim in history.versions(CLAIMS, is_))
+    if not old:
+        is_suited = any(_may_get(claim, write.old) for claim in history.versions(CLAIMS, new))
+        return expect(is_suited, "a claim that it satisfies", at(write.new, "spec", "claimRef", "name"))
+    has_another = any(at(claim, "spec", "volumeName") not in (None, name(write.old)) for claim in history.versions(CLAIMS, old))
+    is_recycled = _policy(write.old) == "Recycle" and not history.objects.with_uid(CLAIMS, old)
+    return expect(not new and (has_another or is_recycled), f"the claim with the UID {old}", new or "none")
 
 
-@on(CLAIMS)
+@on_binding(CLAIMS, by=BINDER, reads=VOLUMES)
 def claims_get_their_own_volume(write: Write, history: History) -> Finding:
-    """A claim is bound only to a volume that names it."""
+    """A claim is bound only to a volume that names it. Otherwise two claims share one volume."""
     volume = bound_volume(write.new)
-    if write.creates or not volume or bound_volume(write.old):
+    if not volume or bound_volume(write.old):
         return None
-    return claimant(history.objects.get(VOLUMES, volume)) == uid(write.value)
+    is_named = any(claimant(state.get(VOLUMES, volume, "")) == uid(write.value) for state in history.recent(VOLUMES))
+    return expect(is_named, "a volume that names it", volume)
 
 
-@on(VOLUMES)
+def _policy(volume: Object | None) -> str:
+    return at(volume, "spec", "persistentVolumeReclaimPolicy") or "Retain"
+
+
+@on(VOLUMES, by=(BINDER, "pv-protection-controller", DRIVER), reads=CLAIMS, source=f"{PAGE}#reclaiming")
 def data_is_retained(write: Write, history: History) -> Finding:
-    """A volume is released or removed only when its claim is deleted, and a controller deletes it only with policy Delete."""
-    is_released = at(write.new, "status", "phase") == "Released"
-    if not (is_released or write.new is None or (write.deletes and write.actor != "user")):
+    """A volume is released or removed only when its claim is deleted, and a controller deletes it only with policy Delete.
+    Otherwise data is lost."""
+    volume = write.value
+    if not (write.deletes or write.new is None or at(volume, "status", "phase") == "Released"):
         return None
-    may_delete = write.actor == "user" or write.value["spec"]["persistentVolumeReclaimPolicy"] == "Delete"
-    claim = history.objects.with_uid(CLAIMS, claimant(write.value))
-    is_claimed = claim is not None and at(claim, "spec", "volumeName") in (None, name(write.value))
-    is_bound = bound_volume(claim) == name(write.value)
-    return not (is_claimed if write.new else is_bound) and (may_delete or not write.deletes)
+    if write.deletes and all(_policy(state.get(VOLUMES, name(volume), "")) != "Delete" for state in history.fresh(VOLUMES)):
+        return Violation("the reclaim policy Delete", _policy(volume))
+    claim = history.objects.with_uid(CLAIMS, claimant(volume)) if claimant(volume) else None
+    if claim is None:
+        return True
+    is_used = at(claim, "spec", "volumeName") in (None, name(volume)) if write.new else bound_volume(claim) == name(volume)
+    return expect(not is_used, "no claim", f"{namespace(claim)}/{name(claim)}")
 
 
-@on(CLAIMS)
+def _uses(pod: Object, claim: Object) -> bool:
+    """An ephemeral volume counts only for its own pod, until that has shut down (pvc_protection_controller.go)."""
+    if not node_of(pod) or name(claim) not in claims(pod):
+        return False
+    is_named = any(at(volume, "persistentVolumeClaim", "claimName") == name(claim) for volume in pod["spec"]["volumes"])
+    return is_named or (controller(claim) == uid(pod) and pod["metadata"].get("deletionGracePeriodSeconds") != 0)
+
+
+@on(CLAIMS, by="pvc-protection-controller", reads="pods", source=f"{PAGE}#storage-object-in-use-protection")
 def claims_in_use_stay(write: Write, history: History) -> Finding:
-    """A claim is not removed while a pod on a node uses it."""
-    if write.new is not None:
+    """A claim keeps its protection while a pod on a node uses it. Otherwise the volume is deleted under a running pod."""
+    claim, users = write.value, []
+    if "kubernetes.io/pvc-protection" not in {*finalizers(write.old)} - {*finalizers(write.new)}:
         return None
-    return any(
-        all(name(write.value) not in claims(pod) for pod in state.all("pods") if node_of(pod)) for state in history.fresh()
-    )
+    for state in history.fresh("pods"):
+        if not (users := [name(pod) for pod in state.all("pods", namespace(claim)) if _uses(pod, claim)]):
+            return True
+    return Violation("no pod that uses it", ", ".join(users))
 
 
-@converged()
-def bindings_are_mutual(history: History) -> bool:
-    """A claim is Bound only while its volume names it. If its class waits for a pod, it has no volume that it did not ask for."""
+@converged(CLAIMS, VOLUMES, "storageclasses", needs=SCRIPT, source=f"{PAGE}#binding")
+def bindings_are_mutual(history: History) -> Finding:
+    """A claim is Bound only while its volume names it. If its class waits for a pod, it gets no volume that it does not name
+    while no scheduler runs. Otherwise its pod may never reach the volume."""
     objects = history.objects
-    for claim in (found for found in objects.all(CLAIMS) if found["status"]["phase"] == "Bound"):
-        volume = objects.get(VOLUMES, claim["spec"]["volumeName"])
-        waits = (
-            at(objects.get("storageclasses", claim["spec"]["storageClassName"]), "volumeBindingMode") == "WaitForFirstConsumer"
-        )
-        is_chosen = all(at(value, "metadata", "annotations", "pv.kubernetes.io/bound-by-controller") for value in (claim, volume))
-        if claimant(volume) != uid(claim) or (waits and is_chosen):
-            return False
+    for claim in (found for found in objects.all(CLAIMS) if at(found, "status", "phase") == "Bound"):
+        volume = objects.get(VOLUMES, bound_volume(claim))
+        if claimant(volume) != uid(claim):
+            return Violation("a volume that names it", bound_volume(claim), claim)
+        waits = at(objects.get("storageclasses", _class_of(claim)), "volumeBindingMode") == "WaitForFirstConsumer"
+        if waits and all(_annotation(value, "pv.kubernetes.io/bound-by-controller") for value in (claim, volume)):
+            return Violation("no volume before it has a pod", bound_volume(claim), claim)
     return True
 
 
-@on(VOLUMES)
+@on_disk(by=DRIVER, when=CREATES, reads=(CLAIMS, "storageclasses", "nodes"))
 def disks_suit_their_claim(write: Write, history: History) -> Finding:
-    """A provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the class allows.
-    If the class waits for a pod, it is the zone of the selected node."""
-    if not write.creates or write.actor == "user":
-        return None
+    """The reference's provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the
+    class allows. If the class waits for a pod, it is the zone of the selected node. Otherwise the disk is of no use."""
     volume, objects = write.value, history.objects
     claim = history.versions(CLAIMS, claimant(volume))[-1]
-    class_ = objects.get("storageclasses", claim["spec"]["storageClassName"]) or {}
+    class_ = objects.get("storageclasses", _class_of(claim)) or {}
     (zone,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"]
     allowed = [term["matchLabelExpressions"][0]["values"] for term in items(class_, "allowedTopologies")]
-    selected = objects.get("nodes", at(claim, "metadata", "annotations", "volume.kubernetes.io/selected-node") or "")
+    selected = objects.get("nodes", _annotation(claim, "volume.kubernetes.io/selected-node"))
     is_near = labels(selected).get(ZONE) == zone or class_["volumeBindingMode"] == "Immediate"
-    is_own = class_["provisioner"] == write.actor and class_["reclaimPolicy"] == volume["spec"]["persistentVolumeReclaimPolicy"]
+    if not is_near or not all(zone in zones for zones in allowed):
+        return Violation("a zone that the class and the selected node allow", zone)
+    is_own = class_["provisioner"] == DRIVER and class_["reclaimPolicy"] == _policy(volume) and _class_of(volume) == name(class_)
     is_only = sum(claimant(other) == uid(claim) for other in objects.all(VOLUMES)) == 1
-    is_possible = claim["spec"]["accessModes"] == ["ReadWriteOnce"] and all(zone in zones for zones in allowed)
-    return is_own and is_only and is_near and is_possible and satisfies(volume, claim)
+    is_suited = is_own and is_only and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and satisfies(volume, claim)
+    return expect(is_suited, "one disk as its spec and its class demand", volume["spec"], claim)
 
 
-@on(VOLUMES)
+@on_disk(by=(DRIVER, RESIZER), when=(UPDATES, DELETES), reads=ATTACHMENTS)
 def disks_are_changed_safely(write: Write, history: History) -> Finding:
-    """A driver changes only its own volumes. It never shrinks one, and deletes none that is attached."""
-    if write.old is None or write.actor == "user" or not (write.deletes or write.actor == "external-resizer"):
+    """The reference's driver changes only its own volumes. It never shrinks one, and deletes none that is attached.
+    Otherwise data is lost."""
+    if not write.deletes and write.actor != RESIZER:
         return None
-    old, new = (amount(value["spec"]["capacity"]["storage"]) for value in (write.old, write.value))
-    attached = [at(found, "spec", "source", "persistentVolumeName") for found in history.objects.all("volumeattachments")]
-    return write.old["spec"]["csi"]["driver"] == DRIVER and new >= old and not (write.deletes and name(write.old) in attached)
+    if (driver := at(write.old, "spec", "csi", "driver")) != DRIVER:
+        return Violation(f"a volume of {DRIVER}", driver)
+    for attachment in history.objects.all(ATTACHMENTS):
+        if write.deletes and at(attachment, "spec", "source", "persistentVolumeName") == name(write.value):
+            return Violation("no attachment", name(attachment))
+    old, new = _capacity(write.old), _capacity(write.value)
+    return expect(amount(new) >= amount(old), f"at least {old}", new)
 
 
-@on(CLAIMS)
+@on(
+    CLAIMS,
+    by=(BINDER, RESIZER, "expand-controller", KUBELET),
+    reads=VOLUMES,
+    source=f"{PAGE}#expanding-persistent-volumes-claims",
+)
 def claims_have_their_capacity(write: Write, history: History) -> Finding:
-    """A claim shows no more capacity than its volume has."""
-    volume = history.objects.get(VOLUMES, bound_volume(write.new))
-    return (
-        amount(at(write.new, "status", "capacity", "storage")) <= amount(volume["spec"]["capacity"]["storage"])
-        if volume
-        else None
-    )
+    """A claim's status gets no more capacity than its volume has. Otherwise its pod counts on space that does not exist."""
+    reported = _capacity(write.new, "status")
+    if reported in (None, _capacity(write.old, "status")) or not bound_volume(write.new):
+        return None
+    sizes = (_capacity(state.get(VOLUMES, bound_volume(write.new), "")) for state in history.recent(VOLUMES))
+    largest = max(sizes, key=amount)
+    return expect(amount(reported) <= amount(largest), f"a capacity of at most {largest}", reported)
 
 
-@converged()
-def claims_are_provisioned(history: History) -> bool:
-    """A claim for one node gets a disk, if it is of a class of the driver that does not wait for a pod."""
-    classes = [
-        name(found)
-        for found in history.objects.all("storageclasses")
-        if (found["provisioner"], found["volumeBindingMode"]) == (DRIVER, "Immediate")
-    ]
-    wanted = [claim for claim in history.objects.all(CLAIMS) if claim["spec"]["storageClassName"] in classes]
-    return all(bound_volume(claim) for claim in wanted if claim["spec"]["accessModes"] == ["ReadWriteOnce"])
+@converged(CLAIMS, "storageclasses", needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
+def claims_are_provisioned(history: History) -> Finding:
+    """A claim for one node gets a disk, if it is of a class of the reference's driver that does not wait for a pod.
+    Otherwise its pod never starts."""
+    for claim in history.objects.all(CLAIMS):
+        class_ = history.objects.get("storageclasses", _class_of(claim)) or {}
+        is_due = (class_.get("provisioner"), class_.get("volumeBindingMode")) == (DRIVER, "Immediate")
+        if is_due and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and not bound_volume(claim):
+            return Violation("a volume", "none", claim)
+    return True

@@ -92,7 +92,7 @@ def subresources() -> Script:
         racing(label(REPLICA_SETS, "web", "first")),
         *(remove("held"), patch(PODS, "held", metadata={"finalizers": None})),
     ]
-    return Script([*ATOMIC, api.bound_once, api.status_and_spec_are_apart], setup, actions)
+    return Script([*ATOMIC, api.bound_once, api.deletions_are_final, api.status_and_spec_are_apart], setup, actions)
 
 
 def _sized(name: str, cpu: str) -> Send:

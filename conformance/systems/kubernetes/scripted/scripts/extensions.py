@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
+from base64 import b64encode
 from typing import Any
+from urllib.parse import urlsplit
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
 from kubeproof.conformance.systems.kubernetes.rules import api, extensions
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.rules.extensions import FAULTS, GROUP, SIZE_FIELDS
+from kubeproof.conformance.systems.kubernetes.rules.extensions import FAULTS, GROUP, SIZE_FIELDS, shorten_size
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
@@ -21,11 +24,57 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
 )
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script, Send, create, delete, forbidden, patch, send
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.restrictions import ADMISSION
+from kubeproof.impl.apiserver.webhook_calls import Call, Result
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import CONFIG_MAPS, DEFINITIONS, SECRETS, SERVICE_ACCOUNTS, Resource
 
 V1, V2 = (Resource(f"/apis/{version}", "widgets") for version in SIZE_FIELDS)
 DEFINITION = f"widgets.{GROUP}"
+
+
+def _respond(call: Call) -> Result:
+    """Return the result of a call of the webhook that the path of its URL names."""
+    request, hook = call.review["request"], urlsplit(call.url).path.strip("/")
+    if hook == "convert":
+        values = [_converted(value, request["desiredAPIVersion"]) for value in request["objects"]]
+        return _review(call, {"result": {"status": "Success"}, "convertedObjects": values})
+    if hook == "guard":
+        return _guard(call, request["name"])
+    value = request["object"]
+    patches = {
+        "mirror": ("/metadata/annotations", {"tier": labels(value).get("tier", "none")}),
+        "tier": ("/metadata/labels", labels(value) | {"tier": "gold"}),
+        "shorten": ("/spec", {"length": shorten_size(at(value, "spec", "length") or 0)}),
+    }
+    return _review(call, _patching({"op": "add", "path": patches[hook][0], "value": patches[hook][1]}))
+
+
+def _converted(value: Object, version: str) -> Object:
+    return value | {"apiVersion": version, "spec": {SIZE_FIELDS[version]: at(value, "spec", SIZE_FIELDS[value["apiVersion"]])}}
+
+
+def _patching(operation: Object) -> Object:
+    return {"allowed": True, "patchType": "JSONPatch", "patch": b64encode(json.dumps([operation]).encode()).decode()}
+
+
+def _review(call: Call, response: Object, **fields: object) -> Result:
+    review = call.review | {"response": {"uid": call.review["request"]["uid"]} | response} | fields
+    return Result("responded", json.dumps(review), 200)
+
+
+def _guard(call: Call, its_name: str) -> Result:
+    allowed = _review(call, {"allowed": True})
+    results = {
+        "denied": _review(call, {"allowed": False, "status": {"code": 200}}),
+        "unreachable": Result("failed", "connection refused"),
+        "status-500": allowed._replace(code=500),
+        "no-json": allowed._replace(text="yes"),
+        "no-response": allowed._replace(text=json.dumps(call.review)),
+        "other-uid": _review(call, {"allowed": True, "uid": "other"}),
+        "other-kind": _review(call, {"allowed": True}, kind="Other"),
+        "bad-patch": _review(call, _patching({"op": "remove", "path": "/absent"})),
+    }
+    return results.get(its_name, allowed)
 
 
 def _client(hook: str) -> Object:
@@ -88,7 +137,7 @@ def webhooks() -> Script:
         patch(CONFIG_MAPS, "map", metadata={"labels": {"tier": "iron"}}, data=WEB),
         forbidden(*refused),
     )
-    return Script([extensions.mutations_are_applied, api.forbidden_requests_fail], setup, actions, webhooks=extensions.respond)
+    return Script([extensions.mutations_are_applied, api.forbidden_requests_fail], setup, actions, webhooks=_respond)
 
 
 def conversions() -> Script:
@@ -112,7 +161,7 @@ def conversions() -> Script:
         [*rules, extensions.definitions_outlive_their_objects],
         [_definition(conversion=conversion), shorten],
         actions,
-        webhooks=extensions.respond,
+        webhooks=_respond,
     )
 
 

@@ -1,0 +1,64 @@
+"""The rules about volumes, in cases of real clusters that no script has."""
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules import volumes
+from kubeproof.conformance.systems.kubernetes.rules.volumes import BINDER, CLAIMS, VOLUMES
+
+CLAIM = {
+    "metadata": {"name": "db-data", "namespace": "shop", "uid": "claim", "finalizers": ["kubernetes.io/pvc-protection"]},
+    "spec": {"resources": {"requests": {"storage": "1G"}}},
+}
+RESERVED = {"claimRef": {"namespace": "shop", "name": "db-data"}}
+BOUND = {"claimRef": RESERVED["claimRef"] | {"uid": "claim"}}
+
+
+def volume(size="1Gi", **spec):
+    return {"metadata": {"name": "disk", "uid": "disk"}, "spec": {"capacity": {"storage": size}} | spec}
+
+
+def check(rule, kind, old, new, **others):
+    history = History()
+    for its_kind, value in (*others.items(), (kind, old)):
+        history.add(Write("admin", its_kind, None, value))
+    history.observed = history.read = history.count
+    history.add(write := Write(BINDER, kind, old, new))
+    return rule.holds(write, history)
+
+
+@pytest.mark.parametrize(
+    ("spec", "is_right"),
+    [
+        ({}, True),
+        ({"size": "950Mi"}, False),
+        ({"storageClassName": "fast"}, False),
+        ({"storageClassName": "fast"} | RESERVED, True),
+    ],
+)
+def test_a_volume_must_satisfy_its_claim(spec, is_right):
+    finding = check(volumes.volumes_keep_their_claim, VOLUMES, volume(**spec), volume(**spec | BOUND), **{CLAIMS: CLAIM})
+    assert bool(finding) == is_right
+
+
+@pytest.mark.parametrize(("policy", "is_right"), [("Recycle", True), ("Retain", False)])
+def test_only_recycling_frees_the_volume_of_a_deleted_claim(policy, is_right):
+    spec = {"persistentVolumeReclaimPolicy": policy}
+    assert bool(check(volumes.volumes_keep_their_claim, VOLUMES, volume(**spec | BOUND), volume(**spec))) == is_right
+
+
+@pytest.mark.parametrize(
+    ("namespace", "source", "is_used"),
+    [
+        ("shop", {"persistentVolumeClaim": {"claimName": "db-data"}}, True),
+        ("other", {"persistentVolumeClaim": {"claimName": "db-data"}}, False),
+        ("shop", {"ephemeral": {}}, False),
+    ],
+)
+def test_a_claim_is_protected_by_its_own_pods(namespace, source, is_used):
+    pod = {
+        "metadata": {"name": "db", "namespace": namespace, "uid": "pod"},
+        "spec": {"nodeName": "a", "volumes": [{"name": "data"} | source]},
+    }
+    assert bool(check(volumes.claims_in_use_stay, CLAIMS, CLAIM, None, pods=pod)) != is_used
