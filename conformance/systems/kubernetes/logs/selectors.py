@@ -1,11 +1,13 @@
-"""Label and field selectors of lists. The reference has its own, which this checker must not share."""
+"""Reads the label and field selectors in the query of a list or a watch."""
 
 from __future__ import annotations
 
 import re
-from typing import Any
+from functools import lru_cache
 
 import msgspec
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, meets
 
 _TERM = re.compile(r"(?:[^,(]|\([^)]*\))+")
 _EXISTENCE = re.compile(r"(!?)\s*([\w./-]+)")
@@ -18,30 +20,24 @@ _TEXT_FIELDS = frozenset({"metadata.name", "metadata.namespace", "spec.nodeName"
 def matches(content: bytes, labels: str, fields: str) -> bool | None:
     """Whether both selectors match an object; None if that depends on a term that is not understood."""
     value = msgspec.json.decode(content)
-    own = _field(value, "metadata.labels")
-    results = [_label_matches(own if isinstance(own, dict) else {}, term.strip()) for term in _TERM.findall(labels)]
-    results += [_field_matches(value, term.strip()) for term in _TERM.findall(fields)]
+    own = at(value, "metadata", "labels")
+    results = [meets(term, own if isinstance(own, dict) else {}) if term else None for term in _read(labels)]
+    for term in _read(fields):
+        is_understood = term and term["key"] in _TEXT_FIELDS and len(term["values"]) == 1
+        results.append(meets(term, {term["key"]: at(value, *term["key"].split(".")) or ""}) if is_understood else None)
     return False if False in results else None if None in results else True
 
 
-def _label_matches(labels: dict[str, Any], term: str) -> bool | None:
+@lru_cache(maxsize=1024)
+def _read(selector: str) -> list[Object]:
+    """Return the terms of a selector as requirements. One that is not understood is empty."""
+    return [_read_term(term.strip()) for term in _TERM.findall(selector)]
+
+
+def _read_term(term: str) -> Object:
     if found := _EXISTENCE.fullmatch(term):
-        return (found[2] in labels) != bool(found[1])
-    if found := _COMPARISON.fullmatch(term):
-        return bool(labels.get(found[1]) == found[3]) != (found[2] == "!=")
-    if found := _MEMBERSHIP.fullmatch(term):
-        return (labels.get(found[1]) in [each.strip() for each in found[3].split(",")]) != (found[2] == "notin")
-    return None
-
-
-def _field_matches(value: Any, term: str) -> bool | None:
-    found = _COMPARISON.fullmatch(term)
-    if found is None or found[1] not in _TEXT_FIELDS:
-        return None
-    return bool((_field(value, found[1]) or "") == found[3]) != (found[2] == "!=")
-
-
-def _field(value: Any, path: str) -> Any:
-    for key in path.split("."):
-        value = value.get(key) if isinstance(value, dict) else None
-    return value
+        return {"key": found[2], "operator": "DoesNotExist" if found[1] else "Exists", "values": []}
+    if found := _COMPARISON.fullmatch(term) or _MEMBERSHIP.fullmatch(term):
+        operator = "NotIn" if found[2] in ("!=", "notin") else "In"
+        return {"key": found[1], "operator": operator, "values": [each.strip() for each in found[3].split(",")]}
+    return {}
