@@ -6,170 +6,144 @@ of its own, and belongs to the next object that needs it, or else to a request t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from kubeproof.conformance.refinement.judge import Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Sent, Stored
-from kubeproof.conformance.systems.kubernetes.refinement.store import Change, Log, Proposal, StoreMap, of_store, only
-from kubeproof.impl.client.requests import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    is_deleted,
+    name,
+    namespace,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, is_marked, of_store, path_of
 from kubeproof.models import admission as spec
 
-QUOTAS, ADDRESSES = "/registry/resourcequotas/", "/registry/clusterips/"
-NAMESPACES, SERVICES = "/registry/namespaces/", "/registry/services/"
 NO_NAMESPACE = "no namespace"
+REQUEST = "request"
+"""Stands with a revision for what holds a reservation that no object has used."""
 
 
 class Slot(NamedTuple):
-    """An address, or a unit of a quota for objects of a kind. The object with the key `record` stores whether it is reserved."""
+    """An address, or a unit of a quota for objects of a kind. The object at the path `record` stores whether it is reserved."""
 
     record: str
     kind: str = ""
     number: int = 0
 
 
-class Reservation(NamedTuple):
-    """A slot that was reserved by the write of a version."""
-
-    version: int
-    slot: Slot
-
-
-class Admission(StoreMap):
+class Admission(OfStore):
     """Quotas count objects of a kind, such as `configmaps: 5`. Those for other resources are left out."""
 
     specification = spec.admission
 
-    def world(self) -> World:
-        requests = {holder for log in self.logs for holder in self._holders(log).values()} - self.every.keys()
-        slots = sorted({slot for change in self.every.values() for slot in _slots(change, "hard")})
-        needs = [(name, slot) for name, change in self.every.items() for slot in slots if _needs(change, slot)]
-        namespaces = {change.key: name for name, change in self.every.items() if change.key.startswith(NAMESPACES)}
-        within = {name: NAMESPACES + change.value["metadata"].get("namespace", "") for name, change in self.every.items()}
-        within |= dict.fromkeys(requests, "")
-        return World(
-            universes={
-                spec.Object: sorted({*self.every, *requests}),
-                spec.Namespace: [NO_NAMESPACE, *namespaces.values()],
-                spec.Server: self.servers,
-                spec.Slot: slots,
-                spec.Record: sorted({each.record for each in slots}),
-            },
-            rigid={
-                spec.address: {(each,) for each in slots if not each.kind},
-                spec.limited: {(name,) for name, slot in needs if slot.kind},
-                spec.has_address: {(name,) for name, slot in needs if not slot.kind},
-            },
-            values={
-                spec.namespace: {
-                    (each,): namespaces.get(within.get(each, ""), NO_NAMESPACE) for each in (*self.every, *requests)
-                },
-                spec.record: {(each,): each.record for each in slots},
-            },
-        )
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._holders: dict[tuple[int, Slot], str] = {}
+        """For what each slot was reserved at each revision."""
+        self._terminated: dict[str, int] = {}
+        """The revision since which each namespace is being deleted."""
+        self._observed: list[tuple[int, str]] = []
+        self._admitted: set[str] = set()
+        self._server = 0
 
-    def known(self, state: Stored | None) -> Known:
-        known, last = Known(), self.last(state)
-        stored = {name: change for name, change in last.items() if change.new}
-        known.close(spec.stored, (), *stored)
-        known.close(spec.pending, ())
-        known.close(spec.reserved, (), *(slot for change in stored.values() for slot in _slots(change, "used")))
-        only(known, spec.holds, ((holder, each.slot) for each, holder in self._holders(self.log(state)).items()))
-        known.close(spec.terminating, (), *self._terminating(state, 0))
-        known.close(spec.removed, (), *(name for name, change in last.items() if _is_gone(change)))
-        for server in self.servers:
-            known.close(spec.sees_terminating, (server,), *self._terminating(state, server))
-        return known
+    def fixed(self) -> Elements:
+        slots = [slot for write in self.writes for slot in _slots(write, write.value, "hard")]
+        namespaces = [NO_NAMESPACE, *map(uid, self.versions("namespaces"))]
+        return {spec.Namespace: namespaces, spec.Slot: slots, spec.Record: [slot.record for slot in slots]}
 
-    def _terminating(self, state: Stored | None, server: int) -> list[str]:
-        """The namespaces that are being deleted or gone, as far as a server has seen."""
-        seen = {each.uid: each for changes in self.shown(state, server) for each in changes}
-        return [name for name, change in seen.items() if _is_gone(change) or _ends(change)]
+    def rigid(self, elements: Elements) -> Tuples:
+        slots, namespaces = elements[spec.Slot], {name(value): uid(value) for value in self.versions("namespaces")}
+        needs = [(uid(write.value), slot) for write in self.writes for slot in slots if _needs(write, slot)]
+        within = {uid(write.value): namespace(write.value) for write in self.writes}
+        return {
+            spec.address: [slot for slot in slots if not slot.kind],
+            spec.limited: [each for each, slot in needs if slot.kind],
+            spec.has_address: [each for each, slot in needs if not slot.kind],
+            spec.namespace: [(each, namespaces.get(within.get(each, ""), NO_NAMESPACE)) for each in elements[spec.Object]],
+            spec.record: [(slot, slot.record) for slot in slots],
+        }
 
-    def _holders(self, log: Log) -> dict[Reservation, str]:
-        """For what each reservation was made. Requests that come meanwhile are served first, so the last reservation counts."""
-        holders: dict[Reservation, str] = {}
-        for change in (each for changes in self.changes(log) for each in changes):
-            holders |= {Reservation(change.version, each): f"request {change.version}" for each in _gained(change)}
-            if change.old is None:
-                needed = {
-                    each.slot.record: each for each in holders if _needs(change, each.slot) and holders[each] not in self.every
-                }
-                holders |= dict.fromkeys(needed.values(), change.uid)
-        return holders
+    def state(self) -> Tuples:
+        return {
+            spec.stored: [each for each, write in self.last.items() if write.new],
+            spec.pending: (),
+            spec.reserved: [slot for write in self.last.values() for slot in _slots(write, write.new)],
+            spec.holds: [(holder, slot) for (_, slot), holder in self._holders.items()],
+            spec.terminating: self._terminated,
+            spec.removed: [each for each, write in self.latest("namespaces").items() if write.new is None],
+            spec.sees_terminating: self._observed,
+        }
 
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        server, holders = sent.server if sent else 0, self._holders(self.log(after))
-        admitted = set[str]()
-        for change in self.new(before, after):
-            created = [change.uid] if change.old is None else []
-            for each in dict.fromkeys((*(holders[Reservation(change.version, slot)] for slot in _gained(change)), *created)):
-                if each not in admitted:
-                    admitted.add(each)
-                    yield "admit", {"s": server, "o": each}
-            for slot in _gained(change):
-                holder = holders[Reservation(change.version, slot)]
-                yield "read_record", {"s": server, "r": slot.record}
-                yield "reserve", {"s": server, "o": holder, "x": slot}
-                if holder not in self.every:
-                    yield "fail", {"o": holder}
-            yield from (("release", {"x": slot}) for slot in _lost(change))
-            yield from (("write", {"o": each}) for each in created)
-            yield from _deleted(change)
-        for number in self.servers:
-            seen = set(self._terminating(before, number))
-            yield from (("observe", {"s": number, "n": name}) for name in self._terminating(after, number) if name not in seen)
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        self._server, self._admitted = step.sent.server if step.sent else 0, set()
+        for write in writes:
+            self._note_holders(write)
+        yield from super().follow(writes, step)
+        for server, observed in enumerate(step.observed):
+            for each, revision in self._terminated.items():
+                if revision <= observed and (server, each) not in self._observed:
+                    self._observed.append((server, each))
+                    yield "observe", {"s": server, "n": each}
 
+    def _note_holders(self, write: Write) -> None:
+        """Requests that come meanwhile are served first, so a new object has the last reservation that it needs."""
+        self._holders |= {(write.revision, slot): f"{REQUEST} {write.revision}" for slot in _gained(write)}
+        if write.creates:
+            unused = [reservation for reservation, holder in self._holders.items() if holder.startswith(REQUEST)]
+            needed = {slot.record: (revision, slot) for revision, slot in unused if _needs(write, slot)}
+            self._holders |= dict.fromkeys(needed.values(), uid(write.value))
 
-def _deleted(change: Change) -> Iterator[Proposal]:
-    """The end of an object, and the end of a namespace in its steps."""
-    if _ends(change) and not (change.old and "deletionTimestamp" in change.old["metadata"]):
-        yield "terminate", {"n": change.uid}
-    if _is_gone(change):
-        yield "drain", {"n": change.uid}
-        yield "remove", {"n": change.uid}
-    if change.new is None:
-        yield "delete", {"o": change.uid}
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        written, server = uid(write.value), {"s": self._server}
+        holders = {slot: self._holders[write.revision, slot] for slot in _gained(write)}
+        for each in [*holders.values(), written] if write.creates else holders.values():
+            if each not in self._admitted:
+                self._admitted.add(each)
+                yield "admit", server | {"o": each}
+        for slot, holder in holders.items():
+            yield "read_record", server | {"r": slot.record}
+            yield "reserve", server | {"o": holder, "x": slot}
+            if holder.startswith(REQUEST):
+                yield "fail", {"o": holder}
+        yield from (("release", {"x": slot}) for slot in sorted(_slots(write, write.old) - _slots(write, write.new)))
+        if write.creates:
+            yield "write", {"o": written}
+        if write.kind == "namespaces" and is_deleted(write.new):
+            self._terminated.setdefault(written, write.revision)
+            if write.new is None:
+                yield from (("drain", {"n": written}), ("remove", {"n": written}))
+            elif is_marked(write):
+                yield "terminate", {"n": written}
+        if write.new is None:
+            yield "delete", {"o": written}
 
 
-def _is_gone(change: Change) -> bool:
-    return change.key.startswith(NAMESPACES) and change.new is None
+def _gained(write: Write) -> list[Slot]:
+    return sorted(_slots(write, write.new) - _slots(write, write.old))
 
 
-def _ends(change: Change) -> bool:
-    return change.key.startswith(NAMESPACES) and change.new is not None and "deletionTimestamp" in change.new["metadata"]
-
-
-def _slots(change: Change, which: str) -> set[Slot]:
-    """The slots of a record: all of them (`hard`), or those that are reserved (`used`)."""
-    return _of(change.key, change.value, which)
-
-
-def _gained(change: Change) -> list[Slot]:
-    return sorted(_of(change.key, change.new, "used") - _of(change.key, change.old, "used"))
-
-
-def _lost(change: Change) -> list[Slot]:
-    return sorted(_of(change.key, change.old, "used") - _of(change.key, change.new, "used"))
-
-
-def _of(key: str, value: Object | None, which: str) -> set[Slot]:
-    if value is None:
+def _slots(write: Write, value: Object | None, which: str = "used") -> set[Slot]:
+    """The slots in a version of the written object: all of them (`hard`), or those that are reserved (`used`)."""
+    if value is None or write.kind not in ("clusterips", "resourcequotas"):
         return set()
-    if key.startswith(ADDRESSES):
-        return {Slot(key)}
-    amounts = value["status"].get(which, {}) if key.startswith(QUOTAS) else {}
-    return {Slot(key, kind, number) for kind, amount in amounts.items() if amount.isdecimal() for number in range(int(amount))}
+    record = path_of(write)
+    if write.kind == "clusterips":
+        return {Slot(record)}
+    amounts = {kind: int(amount) for kind, amount in value["status"].get(which, {}).items() if amount.isdecimal()}
+    return {Slot(record, kind, number) for kind, amount in amounts.items() for number in range(amount)}
 
 
-def _needs(change: Change, slot: Slot) -> bool:
+def _needs(write: Write, slot: Slot) -> bool:
     """Whether an object counts against the quota, or has the address."""
     if slot.kind:
-        namespace = slot.record.removeprefix(QUOTAS).partition("/")[0]
-        return change.key.startswith(f"/registry/{slot.kind}/{namespace}/")
-    address = change.value.get("spec", {}).get("clusterIP", "None") if change.key.startswith(SERVICES) else "None"
-    return address not in ("", "None") and slot.record == f"{ADDRESSES}{int(ip_address(address))}"
+        return write.kind == slot.kind and namespace(write.value) == slot.record.split("/")[1]
+    address = at(write.value, "spec", "clusterIP") if write.kind == "services" else None
+    return address not in (None, "", "None") and slot.record == f"clusterips/{int(ip_address(address))}"
 
 
 ADMISSION = of_store(Admission)

@@ -6,81 +6,64 @@ pods keep the places that are needed, and the next ones those that a ReplicaSet 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from functools import cached_property
 
-from kubeproof.conformance.refinement.judge import Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Api, Sent, Stored, View
-from kubeproof.conformance.systems.kubernetes.model.objects import condition
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    has,
+    owners,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Partly, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import AGENT
-from kubeproof.conformance.systems.kubernetes.refinement.store import Proposal, StoreMap, of_store, owners
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
 from kubeproof.models import availability as spec
 
-DEPLOYMENTS = "/registry/deployments/"
 
-
-class Pods(NamedTuple):
-    """The available pods by their uids, and how many of them ReplicaSets have given up."""
-
-    available: tuple[str, ...] = ()
-    condemned: int = 0
-
-
-def leaves_out(api: Api) -> list[str]:
-    """Why a cluster cannot be checked; empty if it can."""
-    if sum(key.startswith(DEPLOYMENTS) for key in api.first) != 1:
-        return ["clusters without exactly one Deployment at the start"]
-    return []
-
-
-class Availability(StoreMap):
+class Availability(OfStore):
     """The available pods, and the places that they keep."""
 
-    specification = spec.availability
+    specification, kinds = spec.availability, ("replicasets", "pods")
 
-    def world(self) -> World:
-        (deployment,) = View(self.api, self.api.initial()).all("deployments")
-        self.needed = deployment["spec"]["replicas"] - deployment["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"]
-        found = [self.pods(state) for state in self.states]
-        places = range(self.needed + max(each.condemned for each in found) + 1)
-        pods = sorted({pod for each in found for pod in each.available})
-        return World({spec.Pod: pods, spec.Place: places}, {spec.needed: {(place,) for place in range(self.needed)}}, {})
+    def leaves_out(self) -> list[str]:
+        return [] if len(self.versions("deployments")) == 1 else ["clusters without exactly one Deployment at the start"]
 
-    def pods(self, state: Stored | None) -> Pods:
-        """The pods in a state."""
-        if state is None:
-            return Pods()
-        view = View(self.api, state)
-        ready = [pod for pod in view.all("pods") if condition(pod, "Ready") == "True"]
-        of = [owner["uid"] for pod in ready for owner in owners(pod)]
-        sizes = {each["metadata"]["uid"]: each["spec"]["replicas"] for each in view.all("replicasets")}
-        condemned = sum(max(0, of.count(owner) - sizes.get(owner, 0)) for owner in {*of})
-        return Pods(tuple(sorted([pod["metadata"]["uid"] for pod in ready])), condemned)
+    @cached_property
+    def _needed(self) -> int:
+        wanted = self.versions("deployments")[0]["spec"]
+        return int(wanted["replicas"] - wanted["strategy"]["rollingUpdate"]["maxUnavailable"])
 
-    def known(self, state: Stored | None) -> Known:
-        known, (available, condemned) = Known(), self.pods(state)
-        known.close(spec.available, (), *available)
-        known.close(spec.condemned, (), *range(self.needed, self.needed + condemned))
-        for place in range(self.needed + condemned):
-            known.set(spec.excused, (place,), place >= len(available))
-            if place < len(available):
-                known.assign(spec.keeper, (place,), available[place])
-        return known
+    def rigid(self, _elements: Elements) -> Tuples:
+        return {spec.needed: range(self._needed)}
 
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        old, new = self.pods(before), self.pods(after)
-        for pod in sorted({*new.available} - {*old.available}):
+    def _count(self) -> tuple[list[str], int]:
+        """Return the available pods, and the number of places: the needed ones, and one for each pod that was given up."""
+        ready = {pod: write.new for pod, write in self.latest("pods").items() if has(write.new, "Ready")}
+        of = [owner["uid"] for pod in ready.values() for owner in owners(pod)]
+        sizes = {each: write.new["spec"]["replicas"] for each, write in self.latest("replicasets").items() if write.new}
+        return sorted(ready), self._needed + sum(max(0, of.count(owner) - sizes.get(owner, 0)) for owner in {*of})
+
+    def state(self) -> Tuples:
+        available, places = self._count()
+        return {
+            spec.available: available,
+            spec.condemned: range(self._needed, places),
+            Partly(spec.excused): [(place, place >= len(available)) for place in range(places)],
+            spec.keeper: enumerate(available[:places]),
+        }
+
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        old, old_places = self._count()
+        yield from super().follow(writes, step)
+        new, new_places = self._count()
+        for pod in sorted({*new} - {*old}):
             yield "become_available", {"p": pod}
-            if len(old.available) < self.needed:
-                yield "keep", {"p": pod, "x": len(old.available)}
-        is_controller = sent is not None and sent.agent.endswith(AGENT)
-        for pod in sorted({*old.available} - {*new.available}):
-            if is_controller:
-                yield "delete", {"p": pod, "x": self.needed + old.condemned - 1}
-            else:
-                yield "fail", {"p": pod}
-        for place in range(self.needed + old.condemned, self.needed + new.condemned):
-            yield "shrink", {"p": new.available[min(place, len(new.available) - 1)], "x": place}
+            if len(old) < self._needed:
+                yield "keep", {"p": pod, "x": len(old)}
+        for pod in sorted({*old} - {*new}):
+            yield ("delete", {"p": pod, "x": old_places - 1}) if self.last[pod].actor == AGENT else ("fail", {"p": pod})
+        for place in range(old_places, new_places):
+            yield "shrink", {"p": new[min(place, len(new) - 1)], "x": place}
 
 
-AVAILABILITY = of_store(Availability, leaves_out)
+AVAILABILITY = of_store(Availability)

@@ -8,174 +8,141 @@ controller's step ends.
 from __future__ import annotations
 
 import json
-from collections.abc import Hashable, Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kubeproof.conformance.refinement.judge import Abstract, Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent, Stored
+from kubeproof.conformance.explore.system import Transition
+from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.outside import Clouds
 from kubeproof.conformance.systems.kubernetes.model.programs import Program, Suspended
-from kubeproof.conformance.systems.kubernetes.refinement.store import (
-    NOTHING,
-    Change,
-    Proposal,
-    StoreMap,
-    abstract,
-    of_store,
-    only,
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    finalizers,
+    is_deleted,
+    items,
+    uid,
 )
-from kubeproof.impl.client.requests import Object
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Partly, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, lead
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, is_marked, of_store, path_of
+from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.cloud.cloud import State
 from kubeproof.impl.cloud.services import FINALIZER
 from kubeproof.impl.cloud.taints import UNINITIALIZED, has_taint
 from kubeproof.models import cloud as spec
 
-SERVICES, NODES = "/registry/services/", "/registry/nodes/"
-CONTROLLER = "controller"
-CLOUD_MANAGER = "cloud-controller-manager"
+IDLE: Tuples = dict.fromkeys((spec.leads, spec.creating, spec.assigning), ())
+"""Between two steps no leader is active, and no request is in flight."""
 
 
-class Cloud(StoreMap):
+class Cloud(OfStore):
     """An instance has the uid of its node, and a load balancer that of its Service."""
 
-    specification = spec.cloud
+    specification, kinds = spec.cloud, ("services", "nodes")
+
+    def fixed(self) -> Elements:
+        nodes = [*map(uid, self.versions("nodes"))]
+        return {spec.Node: nodes, spec.Instance: nodes}
+
+    def rigid(self, elements: Elements) -> Tuples:
+        return {spec.instance: [(node, node) for node in elements[spec.Node]]}
+
+    def state(self) -> Tuples:
+        services, nodes = self.latest("services"), self.latest("nodes")
+        return {
+            **IDLE,
+            spec.present: [service for service, write in services.items() if write.new],
+            spec.deleting: [service for service, write in services.items() if is_deleted(write.new)],
+            spec.finalizer: [service for service, write in services.items() if _is_protected(write.new)],
+            spec.registered: [node for node, write in nodes.items() if write.new],
+            spec.has_range: [(node, cidr) for node, write in nodes.items() for cidr in _ranges(write.value)],
+            Partly(spec.gone): [(node, False) for node in self.fixed()[spec.Node] if node not in nodes],
+        }
+
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        if step.sent and not writes:
+            yield from self._rejected(step.sent)
+        yield from super().follow(writes, step)
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        return _of_service(write) if write.kind == "services" else self._of_node(write)
+
+    def _rejected(self, sent: Sent) -> Iterator[Proposal]:
+        """A range that the API server has not given to a node. If a node has it meanwhile, the request is a stutter."""
+        wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else None
+        taken = {cidr for write in self.last.values() for cidr in _ranges(write.value)}
+        for cidr in _ranges(wanted):
+            if cidr not in taken and (node := at(wanted, "metadata", "uid")):
+                yield from lead(("assign_range", {"n": node, "r": cidr}), ("reject_range", {"n": node, "r": cidr}))
+
+    def _of_node(self, write: Write) -> Iterator[Proposal]:
+        node = {"n": uid(write.value)}
+        if write.creates:
+            yield "register", node
+        for cidr in _ranges(write.new):
+            if cidr not in _ranges(write.old):
+                yield from lead(("assign_range", node | {"r": cidr}), ("write_range", node | {"r": cidr}))
+        if write.new:
+            return
+        if write.request.headers.get("user-agent", "").startswith(USER_AGENT):
+            # A deletion without a UID was meant for the first node of that name.
+            first = next(each for each, other in self.last.items() if path_of(other) == path_of(write))
+            seen = at(write.body, "preconditions", "uid") or first
+            if not has_taint(write.value, UNINITIALIZED):  # otherwise the cloud may not show the instance yet
+                yield "terminate", {"i": seen}
+            yield "look_up", {"c": CONTROLLER, "i": seen}
+            yield "delete_node", {"c": CONTROLLER, "seen": seen} | node
+        else:
+            yield "delete_node_by_hand", node
+        if _ranges(write.old):
+            yield "observe_deletion", {"c": CONTROLLER} | node
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and isinstance(program.outside, Clouds)
 
-    def world(self) -> World:
-        nodes = [name for name, change in self.every.items() if change.key.startswith(NODES)]
-        ranges = {each for log in self.logs for changes in self.changes(log) for change in changes for each in _ranges(change)}
-        return World(
-            universes={
-                spec.Service: [name for name, change in self.every.items() if change.key.startswith(SERVICES)],
-                spec.Node: nodes,
-                spec.Instance: nodes,
-                spec.Range: sorted(ranges),
-                spec.Controller: [CONTROLLER],
-            },
-            rigid={},
-            values={spec.instance: {(each,): each for each in nodes}},
-        )
-
-    def known(self, state: Stored | None) -> Known:
-        known, last = _nobody_leads(), self.last(state)
-        services = {name: change for name, change in last.items() if change.key.startswith(SERVICES)}
-        nodes = {name: change for name, change in last.items() if change.key.startswith(NODES)}
-        known.close(spec.present, (), *(name for name, change in services.items() if change.new))
-        known.close(
-            spec.deleting, (), *(name for name, change in services.items() if change.new is None or _is_deleted(change.new))
-        )
-        known.close(spec.finalizer, (), *(name for name, change in services.items() if change.new and _is_protected(change.new)))
-        known.close(spec.registered, (), *(name for name, change in nodes.items() if change.new))
-        only(known, spec.has_range, ((name, each) for name, change in nodes.items() for each in _ranges(change)))
-        for name, change in self.every.items():
-            if change.key.startswith(NODES) and name not in nodes:
-                known.set(spec.gone, (name,), False)
-        return known
-
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        if before == after and sent is not None:
-            yield from self._rejected(after, sent)
-        for change in self.new(before, after):
-            if change.key.startswith(SERVICES):
-                yield from _of_service(change)
-            elif change.key.startswith(NODES):
-                gone = [name for name, each in self.last(before).items() if each.key == change.key and each.new is None]
-                yield from _of_node(change, sent, *gone)
-                if change.new is None and _ranges(change):
-                    yield "observe_deletion", {"c": CONTROLLER, "n": change.uid}
-
-    def _rejected(self, state: Stored, sent: Sent) -> Iterator[Proposal]:
-        """A range that the API server has not given to a node. If a node has it meanwhile, the request is a stutter."""
-        wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else {"spec": {}}
-        taken = {each for change in self.last(state).values() for each in _ranges(change)}
-        for each in wanted["spec"].get("podCIDRs", ()):
-            if each not in taken and (node := wanted.get("metadata", {}).get("uid")):
-                yield from _led(("assign_range", {"n": node, "r": each}), ("reject_range", {"n": node, "r": each}))
-
-    def of_program(self, before: Hashable, after: Hashable) -> Abstract:
+    def explain_other(self, taken: Transition) -> Explained:
         """The end of a controller's step, with the load balancers that it has made or deleted."""
+        _, before, _, (after, *_) = taken
         if not isinstance(before, Suspended) or not isinstance(before.before, Managing) or not isinstance(after, Managing):
-            return NOTHING
+            return STUTTER
         if not isinstance(after.outside, State):
-            return NOTHING
+            return STUTTER
         shown = [each.answer.body for each in before.answers if isinstance(each.answer, Got)]
-        protected = frozenset((spec.finalizer, (each["metadata"]["uid"],)) for each in shown if _is_protected(each))
-        was, is_ = self._balancers(before.before), self._balancers(after)
+        protected = frozenset((spec.finalizer, (uid(each),)) for each in shown if _is_protected(each))
+        was, is_ = self._balancers(before.before.outside), self._balancers(after.outside)
         calls: list[Proposal] = []
         for each in sorted(is_ - was):
-            calls += _led(("request_balancer", {"s": each}), ("create_balancer", {"s": each}))
+            calls += lead(("request_balancer", {"s": each}), ("create_balancer", {"s": each}))
         calls += [("delete_balancer", {"c": CONTROLLER, "s": each}) for each in sorted(was - is_)]
-        known, then = _nobody_leads(), _nobody_leads()
-        known.close(spec.balancer, (), *was)
-        then.close(spec.balancer, (), *is_)
-        return abstract(known, calls, then, protected)
+        return Explained.of({**IDLE, spec.balancer: was}, calls, {**IDLE, spec.balancer: is_})._replace(given=protected)
 
-    def _balancers(self, state: Managing) -> set[str]:
+    def _balancers(self, cloud: Any) -> set[str]:
         """The Services with load balancers, which have their names."""
-        outside: Any = state.outside
-        names = {SERVICES + each.service for each in outside.resources.balancers}
-        return {name for name, change in self.every.items() if change.key in names}
+        paths = {f"services/{balancer.service}" for balancer in cloud.resources.balancers}
+        return {uid(write.value) for write in self.writes if path_of(write) in paths}
 
 
-def _nobody_leads() -> Known:
-    """Between two steps no leader is at work, and no request is on its way."""
-    known = Known()
-    for relation in (spec.leads, spec.creating, spec.assigning):
-        known.close(relation, ())
-    return known
-
-
-def _led(*proposals: Proposal) -> list[Proposal]:
-    """What a new leader does."""
-    led = [(name, {"c": CONTROLLER} | arguments) for name, arguments in proposals]
-    return [("start", {"c": CONTROLLER}), *led, ("stop", {"c": CONTROLLER})]
-
-
-def _of_service(change: Change) -> Iterator[Proposal]:
-    old, new, service = change.old, change.new, {"s": change.uid}
-    if old is None:
+def _of_service(write: Write) -> Iterator[Proposal]:
+    service = {"s": uid(write.value)}
+    if write.creates:
         yield "create_service", service
-    if new and _is_protected(new) and not (old and _is_protected(old)):
+    if _is_protected(write.new) and not _is_protected(write.old):
         yield "add_finalizer", {"c": CONTROLLER} | service
-    if (new is None or _is_deleted(new)) and not (old and _is_deleted(old)):
+    if write.deletes or is_marked(write):
         yield "delete_service", service
-    if old and _is_protected(old) and not (new and _is_protected(new)):
-        yield from _led(("delete_balancer", service), ("remove_finalizer", service))
+    if _is_protected(write.old) and not _is_protected(write.new):
+        yield from lead(("delete_balancer", service), ("remove_finalizer", service))
 
 
-def _of_node(change: Change, sent: Sent | None, *gone: str) -> Iterator[Proposal]:
-    """The change of a node. Others of the same name are `gone`: a deletion without a UID was meant for the first of them."""
-    node = {"n": change.uid}
-    if change.old is None:
-        yield "register", node
-    for each in _ranges(change) if change.new else ():
-        if not change.old or each not in change.old["spec"].get("podCIDRs", ()):
-            yield from _led(("assign_range", node | {"r": each}), ("write_range", node | {"r": each}))
-    if change.new or change.old is None:
-        return
-    if sent is None or not sent.agent.startswith(CLOUD_MANAGER):
-        yield "delete_node_by_hand", node
-        return
-    seen = json.loads(sent.body or "{}").get("preconditions", {}).get("uid") or (*gone, change.uid)[0]
-    if not has_taint(change.old, UNINITIALIZED):  # otherwise the cloud may not show the instance yet
-        yield "terminate", {"i": seen}
-    yield "look_up", {"c": CONTROLLER, "i": seen}
-    yield "delete_node", {"c": CONTROLLER, "seen": seen} | node
+def _ranges(node: Object | None) -> list[str]:
+    return items(node, "spec", "podCIDRs")
 
 
-def _ranges(change: Change) -> list[str]:
-    return change.value["spec"].get("podCIDRs") or [] if change.key.startswith(NODES) else []
-
-
-def _is_deleted(value: Object) -> bool:
-    return "deletionTimestamp" in value["metadata"]
-
-
-def _is_protected(value: Object) -> bool:
-    return FINALIZER in (value.get("metadata", {}).get("finalizers") or ())
+def _is_protected(service: Object | None) -> bool:
+    return FINALIZER in finalizers(service)
 
 
 CLOUD = of_store(Cloud)

@@ -7,138 +7,111 @@ which is checked when it is sent, and used when it arrives.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from dataclasses import replace
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.explore.system import Event, Transition
-from kubeproof.conformance.refinement.judge import Abstract, Facts, Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Sent, Stored
+from kubeproof.conformance.refinement.judge import Facts
+from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.outside import Machines, MachineState
 from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Suspended
-from kubeproof.conformance.systems.kubernetes.refinement.store import (
-    NOTHING,
-    Change,
-    Proposal,
-    StoreMap,
-    abstract,
-    of_store,
-    only,
-    sent_by,
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    at,
+    is_deleted,
+    name,
+    node_of,
+    uid,
 )
+from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Partly, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, is_marked, of_store
 from kubeproof.models import kubelets as spec
 
-PODS, AGENT = "/registry/pods/", "kubelet/"
 RESTARTS = {"crash": "restart", "reboot": "reboot"}
 """The actions by the names of their events."""
 
 
-class Kubelets(StoreMap):
+class Kubelets(OfStore):
     """The name of a pod stands for its identity."""
 
-    specification = spec.kubelets
+    specification, kinds = spec.kubelets, ("pods",)
+
+    def fixed(self) -> Elements:
+        return {spec.Identity: [*map(name, self.versions("pods"))]}
+
+    def rigid(self, _elements: Elements) -> Tuples:
+        return {spec.identity: [(uid(pod), name(pod)) for pod in self.versions("pods")]}
+
+    def state(self) -> Tuples:
+        return {
+            spec.created: self.last,
+            spec.removed: [pod for pod, write in self.last.items() if write.new is None],
+            spec.deleting: [pod for pod, write in self.last.items() if is_deleted(write.value)],
+            spec.bound: [(pod, node_of(write.value)) for pod, write in self.last.items() if node_of(write.value)],
+        }
+
+    def take(self, writes: Iterable[Write], step: Served) -> Explained:
+        return super().take(writes, step)._replace(given=_stated(step.sent))
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        pod, node = {"p": uid(write.value)}, node_of(write.value)
+        if write.creates:
+            yield "create", pod
+        if node and not node_of(write.old):
+            yield "bind", pod | {"k": node}
+        if is_marked(write):
+            yield "delete", pod
+        if write.new is None:
+            yield ("confirm", pod | {"k": node}) if node or write.actor == KUBELET else ("remove_unbound", pod)
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and isinstance(program.outside, Machines)
 
-    def world(self) -> World:
-        pods = {name: change for name, change in self.every.items() if change.key.startswith(PODS)}
-        return World(
-            universes={
-                spec.Pod: sorted(pods),
-                spec.Identity: sorted({change.key for change in pods.values()}),
-                spec.Kubelet: sorted({_node(change) for change in pods.values()} - {""}),
-            },
-            rigid={},
-            values={spec.identity: {(name,): change.key for name, change in pods.items()}},
-        )
-
-    def known(self, state: Stored | None) -> Known:
-        known = Known()
-        pods = {name: change for name, change in self.last(state).items() if change.key.startswith(PODS)}
-        known.close(spec.created, (), *pods)
-        known.close(spec.removed, (), *(name for name, change in pods.items() if change.new is None))
-        known.close(spec.deleting, (), *(name for name, change in pods.items() if _is_deleted(change)))
-        only(known, spec.bound, ((name, _node(change)) for name, change in pods.items() if _node(change)))
-        return known
-
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        for change in self.new(before, after):
-            if change.key.startswith(PODS):
-                yield from _of_pod(change, sent)
-
-    def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification, with what its messages state."""
+    def explain_other(self, taken: Transition) -> Explained:
+        """The step of a kubelet, with what its request states."""
         _, before, cause, (after, sends, *_) = taken
-        if isinstance(after, Stored):
-            return replace(super().abstract(taken), given=_stated(sent_by(taken)))
         state = before.before if isinstance(before, Suspended) else before
         if not isinstance(state, Managing) or not isinstance(state.outside, MachineState):
-            return NOTHING
-        if isinstance(cause, Event) and cause.name in RESTARTS and isinstance(after, Managing):
-            return self._of_restart(RESTARTS[cause.name], state.outside, after.outside)
-        requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
+            return STUTTER
         if isinstance(after, Managing) and isinstance(after.outside, MachineState):
-            return self._of_machine(state.outside, after.outside)
+            ran, runs = self._containers(state.outside), self._containers(after.outside)
+            if isinstance(cause, Event) and cause.name in RESTARTS:
+                # A kubelet forgets what it has observed. One without containers has nothing to forget.
+                restarts = [(RESTARTS[cause.name], {"k": kubelet}) for kubelet, _ in ran[:1]]
+                return Explained.of({spec.runs: ran}, restarts, {spec.runs: runs})
+            return _of_machine(ran, runs)
+        requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
         sent = next((each for each in requests if isinstance(each, Sent)), None)
         claims = _stated(sent)
         running = {each.uid for each in state.outside.running(sent.now)} if sent else set()
-        calls = [("stop", {"k": kubelet, "p": pod}) for _, (kubelet, pod) in claims if pod not in running]
-        return replace(abstract(Known(), calls, Known()), claims=claims)
+        stops = [("stop", {"k": kubelet, "p": pod}) for _, (kubelet, pod) in claims if pod not in running]
+        return Explained.of({}, stops, {})._replace(claims=claims)
 
-    def _of_machine(self, before: MachineState, after: MachineState) -> Abstract:
-        """The end of a kubelet's step. Nobody else removes the pods that it starts, as the specification assumes."""
-        known, then = Known(), Known()
-        was, is_ = ({each.uid: self._kubelet(each.uid) for each in state.pods} for state in (before, after))
-        calls: list[Proposal] = [("stop", {"k": kubelet, "p": pod}) for pod, kubelet in was.items() if pod not in is_]
-        for pod, kubelet in is_.items():
-            if pod not in was:
-                known.set(spec.removed, (pod,), False)
-                known.set(spec.stopped, (kubelet, pod), False)
-                calls += [("observe", {"k": kubelet, "p": pod}), ("run", {"k": kubelet, "p": pod})]
-        for each, pods in ((known, was), (then, is_)):
-            only(each, spec.runs, ((kubelet, pod) for pod, kubelet in pods.items()))
-        return abstract(known, calls, then, frozenset((spec.bound, (pod, kubelet)) for pod, kubelet in is_.items()))
-
-    def _of_restart(self, action: str, before: MachineState, after: Any) -> Abstract:
-        """A kubelet forgets what it has observed. One without containers has nothing to forget."""
-        known, then = Known(), Known()
-        for each, state in ((known, before), (then, after)):
-            only(each, spec.runs, ((self._kubelet(pod.uid), pod.uid) for pod in state.pods))
-        return abstract(known, [(action, {"k": self._kubelet(pod.uid)}) for pod in before.pods[:1]], then)
-
-    def _kubelet(self, pod: str) -> str:
-        return _node(self.every[pod])
+    def _containers(self, machine: MachineState) -> list[tuple[str, str]]:
+        nodes = {uid(pod): node_of(pod) for pod in self.versions("pods") if node_of(pod)}
+        return [(nodes[pod.uid], pod.uid) for pod in machine.pods]
 
 
-def _of_pod(change: Change, sent: Sent | None) -> Iterator[Proposal]:
-    pod, node = {"p": change.uid}, _node(change)
-    if change.old is None:
-        yield "create", pod
-    if node and not (change.old and change.old["spec"].get("nodeName")):
-        yield "bind", pod | {"k": node}
-    if _is_deleted(change) and not (change.old and "deletionTimestamp" in change.old["metadata"]):
-        yield "delete", pod
-    if change.new is None:
-        by_kubelet = sent is not None and sent.agent.startswith(AGENT)
-        yield ("confirm", pod | {"k": node}) if node or by_kubelet else ("remove_unbound", pod)
-
-
-def _node(change: Change) -> str:
-    return str(change.value["spec"].get("nodeName", ""))
-
-
-def _is_deleted(change: Change) -> bool:
-    return "deletionTimestamp" in change.value["metadata"]
+def _of_machine(ran: Sequence[tuple[str, str]], runs: Sequence[tuple[str, str]]) -> Explained:
+    """The end of a kubelet's step. Only it removes the pods that it starts, as the specification assumes."""
+    started = [pair for pair in runs if pair not in ran]
+    calls = [("stop", {"k": kubelet, "p": pod}) for kubelet, pod in ran if (kubelet, pod) not in runs]
+    calls += [(action, {"k": kubelet, "p": pod}) for kubelet, pod in started for action in ("observe", "run")]
+    before: Tuples = {
+        spec.runs: ran,
+        Partly(spec.removed): [(pod, False) for _, pod in started],
+        Partly(spec.stopped): [(*pair, False) for pair in started],
+    }
+    bound = frozenset((spec.bound, (pod, kubelet)) for kubelet, pod in runs)
+    return Explained.of(before, calls, {spec.runs: runs})._replace(given=bound)
 
 
 def _stated(sent: Sent | None) -> Facts:
     """What a request states: a kubelet deletes a pod by its UID when its containers have stopped."""
-    if sent is None or sent.method != "DELETE" or not sent.agent.startswith(AGENT):
+    if sent is None or sent.method != "DELETE" or not sent.agent.startswith(f"{KUBELET}/"):
         return frozenset()
-    uid = (json.loads(sent.body).get("preconditions") or {}).get("uid")
-    return frozenset([(spec.stopped, (sent.agent.split("/")[1], uid))] if uid else [])
+    pod = at(json.loads(sent.body), "preconditions", "uid")
+    return frozenset([(spec.stopped, (sent.agent.split("/")[1], pod))] if pod else [])
 
 
 KUBELETS = of_store(Kubelets)

@@ -6,30 +6,27 @@ been silent for the grace period, whatever the explored controller has seen. Tha
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Transition
-from kubeproof.conformance.refinement.judge import Abstract, Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import START, Api, Sent, Stored
+from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.conformance.systems.kubernetes.model.clusters.nodes import GRACE_S
-from kubeproof.conformance.systems.kubernetes.model.objects import condition
 from kubeproof.conformance.systems.kubernetes.model.programs import Program
 from kubeproof.conformance.systems.kubernetes.model.users import Clock
-from kubeproof.conformance.systems.kubernetes.refinement.store import (
-    NOTHING,
-    Change,
-    Proposal,
-    StoreMap,
-    abstract,
-    of_store,
-    sent_by,
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    condition,
+    name,
+    namespace,
+    seconds,
 )
-from kubeproof.impl.client.times import seconds
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Partly, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
 from kubeproof.models import nodes as spec
-
-NODES, LEASES = "/registry/nodes/", "/registry/leases/kube-node-lease/"
 
 
 class Renewal(NamedTuple):
@@ -39,92 +36,71 @@ class Renewal(NamedTuple):
     time: int
 
 
-class Nodes(StoreMap):
+class Nodes(OfStore):
     """A node is evicted when it is declared silent: its taints and the deletion of its pods follow from that."""
 
-    specification = spec.nodes
+    specification, kinds = spec.nodes, ("leases", "nodes")
+    constants = {spec.grace.symbol: Fraction(GRACE_S), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
 
-    def __init__(self, api: Api, steps: Iterable[Transition]) -> None:
-        steps = tuple(steps)
-        super().__init__(api, steps)
-        of_clock = [(before, step.state) for _, before, _, step in steps if isinstance(before, int)]
-        changes = [each for log in self.logs for changes in self.changes(log) for each in changes]
-        self._all_renewals = sorted({renewal for each in changes for renewal in _renewals(each)})
-        self._names = sorted({each.key.removeprefix(NODES) for each in changes if each.key.startswith(NODES)})
-        self._passages = sorted({after - before for before, after in of_clock if isinstance(after, int)})
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._leads = False
+        self._now: Fraction | None = None
+        """The time of the request, if the step serves one."""
+        self._renewals: set[Renewal] = set()
+        self._evicted: set[str] = set()
+
+    def fixed(self) -> Elements:
+        return {spec.Node: [*map(name, self.versions("nodes"))]}
+
+    def rigid(self, elements: Elements) -> Tuples:
+        return {
+            spec.node: [(renewal, renewal.node) for renewal in elements[spec.Renewal]],
+            spec.length: [(passage, Fraction(passage)) for passage in elements[spec.Passage]],
+        }
+
+    def state(self) -> Tuples:
+        renewals, now = self._renewals, self._now
+        heard = dict.fromkeys(self.fixed()[spec.Node], 0) | dict(sorted(renewals))
+        return {
+            spec.leads: [()] if self._leads else [],
+            spec.evicted: self._evicted,
+            spec.stored: renewals,
+            spec.seen: renewals,
+            spec.age: [] if now is None else [(renewal, now - renewal.time) for renewal in renewals],
+            spec.silence: [] if now is None else [(node, now - time) for node, time in heard.items()],
+        }
+
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        self._now = Fraction(step.sent.now - START) if step.sent else None
+        if not self._leads:
+            self._leads = True
+            yield "start", {}
+        yield from super().follow(writes, step)
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        if (renewal := _renewal_in(write.value)) and renewal not in self._renewals:
+            self._renewals.add(renewal)
+            yield from (("renew", {"r": renewal}), ("observe", {"r": renewal}))
+        if condition(write.old, "Ready").get("status") != condition(write.new, "Ready").get("status") == "Unknown":
+            self._evicted.add(name(write.value))
+            yield "evict", {"n": name(write.value)}
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Clock)
 
-    def world(self) -> World:
-        renewals = self._all_renewals
-        return World(
-            universes={spec.Node: self._names, spec.Renewal: renewals, spec.Passage: self._passages},
-            rigid={},
-            values={
-                spec.grace.symbol: {(): Fraction(GRACE_S)},
-                spec.delay.symbol: {(): Fraction(0)},
-                spec.node: {(each,): each.node for each in renewals},
-                spec.length: {(each,): Fraction(each) for each in self._passages},
-            },
-        )
-
-    def known(self, state: Stored | None) -> Known:
-        known = Known()
-        known.set(spec.leads, (), state is not None)
-        known.close(spec.evicted, (), *(each.key.removeprefix(NODES) for each in self._changes_until(state) if _is_silent(each)))
-        for relation in (spec.stored, spec.seen):
-            known.close(relation, (), *self._renewals(state))
-        return known
-
-    def _changes_until(self, state: Stored | None) -> list[Change]:
-        return [each for changes in self.changes(self.log(state)) for each in changes]
-
-    def _renewals(self, state: Stored | None) -> set[Renewal]:
-        return {renewal for each in self._changes_until(state) for renewal in _renewals(each)}
-
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:  # noqa: ARG002
-        if before is None:
-            yield "start", {}
-        known = self._renewals(before)
-        for change in self.new(before, after):
-            for each in _renewals(change) - known:
-                yield "renew", {"r": each}
-                yield "observe", {"r": each}
-            if _is_silent(change) and not (change.old and _is_silent(change._replace(new=change.old))):
-                yield "evict", {"n": change.key.removeprefix(NODES)}
-
-    def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification. The time of a request says how long each node has been silent."""
-        found, sent, (_, before, _, (after, *_)) = super().abstract(taken), sent_by(taken), taken
-        if sent is None or not isinstance(before, Stored) or not isinstance(after, Stored):
-            return found
-        for known, state in ((found.before, before), (found.after, after)):
-            self._measure(known, self._renewals(state), Fraction(sent.now - START))
-        return found
-
-    def _measure(self, known: Known, renewals: set[Renewal], now: Fraction) -> None:
-        for each in renewals:
-            known.assign(spec.age, (each,), now - each.time)
-        for name in self._names:
-            known.assign(spec.silence, (name,), now - max((each.time for each in renewals if each.node == name), default=0))
-
-    def of_program(self, before: Hashable, after: Hashable) -> Abstract:
-        """Time passes. All renewals were seen, as the map supposes."""
+    def explain_other(self, taken: Transition) -> Explained:
+        """Time passes. All renewals were observed, as the mapping supposes."""
+        _, before, _, (after, *_) = taken
         if not isinstance(before, int) or not isinstance(after, int):
-            return NOTHING
-        known = Known({spec.seen: {(each,) for each in self._all_renewals}})
-        return abstract(known, [("time_passes", {"p": after - before})], Known())
+            return STUTTER
+        seen = [(renewal, True) for renewal in map(_renewal_in, self.versions("leases")) if renewal]
+        return Explained.of({Partly(spec.seen): seen}, [("time_passes", {"p": after - before})], {})
 
 
-def _renewals(change: Change) -> set[Renewal]:
-    """The renewal that a Lease shows."""
-    time = change.value["spec"].get("renewTime") if change.key.startswith(LEASES) else None
-    return {Renewal(change.key.removeprefix(LEASES), round(seconds(time) - START))} if time else set()
-
-
-def _is_silent(change: Change) -> bool:
-    return change.key.startswith(NODES) and change.new is not None and condition(change.new, "Ready") == "Unknown"
+def _renewal_in(value: Object) -> Renewal | None:
+    time = at(value, "spec", "renewTime") if namespace(value) == "kube-node-lease" else None
+    return Renewal(name(value), round(seconds(time) - START)) if time else None
 
 
 NODE_LIFECYCLE = of_store(Nodes)

@@ -6,107 +6,94 @@ So a surplus pod is rejected, whatever the explored controller has seen, expecte
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.refinement.judge import Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Api, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.refinement.store import Change, Log, Proposal, StoreMap, of_store, owners
-from kubeproof.impl.client.requests import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    owners,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
 from kubeproof.models import replica_set as spec
 
-PODS, REPLICA_SETS = "/registry/pods/", "/registry/replicasets/"
 CONTROLLER, AGENT = "controller", "replicaset-controller"
 REJECTED = "rejected"
 """The pod of a creation that has failed, which has no UID."""
 
-Pods = tuple[str, ...]
-"""Pods by their uids, in their order. As an assignment, it gives the first one the first replica, and so on."""
 
-
-def leaves_out(api: Api) -> list[str]:
-    """Why a cluster cannot be checked; empty if it can."""
-    if sum(key.startswith(REPLICA_SETS) for key in api.first) != 1:
-        return ["clusters without exactly one ReplicaSet at the start"]
-    return ["pods that a ReplicaSet may adopt"] if any(key.startswith(PODS) for key in api.first) else []
-
-
-class ReplicaSet(StoreMap):
+class ReplicaSet(OfStore):
     """The pods that the ReplicaSet controls."""
 
-    specification = spec.replica_set
+    specification, kinds = spec.replica_set, ("replicasets", "pods")
 
-    def world(self) -> World:
-        pods = [*(name for name, change in self.every.items() if _is_own(change.value, change.key)), REJECTED]
-        presents = {self._present(log[:length]) for log in self.logs for length in range(len(log) + 1)}
-        assignments = sorted(presents | {(*present, REJECTED) for present in presents})
-        count = max(1, *map(len, assignments), *(_replicas(each) for log in self.logs for each in self._flat(log)))
-        return World(
-            universes={
-                spec.Pod: pods,
-                spec.Replica: range(count),
-                spec.Assignment: assignments,
-                spec.Controller: [CONTROLLER],
-            },
-            rigid={},
-            values={
-                spec.replica: {(m, p): m.index(p) if p in m else 0 for m in assignments for p in pods},
-                spec.pod: {(m, x): (m[x:] or m or pods)[0] for m in assignments for x in range(count)},
-            },
-        )
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._replicas = 0
+        self._is_present: dict[str, bool] = {}
 
-    def _flat(self, log: Log) -> list[Change]:
-        return [each for changes in self.changes(log) for each in changes]
+    def leaves_out(self) -> list[str]:
+        if len(self.versions("replicasets")) != 1:
+            return ["clusters without exactly one ReplicaSet at the start"]
+        return ["pods that a ReplicaSet may adopt"] if self.versions("pods") else []
 
-    def _present(self, log: Log) -> Pods:
-        last = {each.uid: each for each in self._flat(log)}
-        return tuple([name for name, change in last.items() if change.new and _is_own(change.new, change.key)])
+    def fixed(self) -> Elements:
+        return {spec.Replica: range(len({*map(uid, self.versions("pods"))}) + 1)}
 
-    def known(self, state: Stored | None) -> Known:
-        known, log = Known(), self.log(state)
-        created = dict.fromkeys(each.uid for each in self._flat(log) if _is_own(each.value, each.key))
-        present = self._present(log)
-        replicas = [_replicas(each) for each in self._flat(log) if each.key.startswith(REPLICA_SETS)]
-        known.close(spec.created, (), *created)
-        known.close(spec.removed, (), *(each for each in created if each not in present))
-        known.close(spec.wanted, (), *range(replicas[-1] if replicas else 0))
-        for relation in (spec.creating, spec.deleting, spec.leads):
-            known.close(relation, ())
-        return known
+    def rigid(self, elements: Elements) -> Tuples:
+        return assign(elements[spec.Assignment], elements[spec.Pod], elements[spec.Replica])
 
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        present, is_controller = self._present(self.log(after)), sent is not None and sent.agent.endswith(AGENT)
-        if is_controller and before == after and sent is not None and sent.method == "POST" and sent.url.endswith("/pods"):
-            yield from _led(("create", {"p": REJECTED, "m": (*present, REJECTED)}), ("reject", {"p": REJECTED}))
-        for change in sorted(self.new(before, after), key=lambda each: not each.key.startswith(REPLICA_SETS)):
-            if change.key.startswith(REPLICA_SETS):
-                old, new = _replicas(change._replace(new=change.old)) if change.old else 0, _replicas(change)
-                yield from (("scale_up", {"x": each}) for each in range(old, new))
-                yield from (("scale_down", {"x": each}) for each in range(new, old))
-            was = change.old is not None and _is_own(change.old, change.key)
-            is_ = change.new is not None and _is_own(change.new, change.key)
-            pod = {"p": change.uid}
-            if is_ and not was:
-                yield from _led(("create", pod | {"m": present}), ("apply_creation", pod), ("observe", pod))
-            elif was and not is_ and is_controller:
-                yield from _led(("delete_surplus", pod | {"m": present}), ("apply_deletion", pod), ("observe_removal", pod))
-            elif was and not is_:
+    def state(self) -> Tuples:
+        return {
+            spec.created: self._is_present,
+            spec.removed: [pod for pod, is_present in self._is_present.items() if not is_present],
+            spec.wanted: range(self._replicas),
+            **dict.fromkeys((spec.creating, spec.deleting, spec.leads), ()),
+        }
+
+    def _present(self) -> tuple[str, ...]:
+        return tuple([pod for pod, is_present in self._is_present.items() if is_present])
+
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        sent = step.sent
+        if not writes and sent and sent.agent.endswith(AGENT) and sent.method == "POST" and sent.url.endswith("/pods"):
+            yield from lead(("create", {"p": REJECTED, "m": (*self._present(), REJECTED)}), ("reject", {"p": REJECTED}))
+        yield from super().follow(writes, step)
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        if write.kind == "replicasets":
+            old, self._replicas = self._replicas, at(write.new, "spec", "replicas") or 0
+            yield from (("scale_up", {"x": replica}) for replica in range(old, self._replicas))
+            yield from (("scale_down", {"x": replica}) for replica in range(self._replicas, old))
+        elif _is_own(write.old) != _is_own(write.new):
+            self._is_present[uid(write.value)] = _is_own(write.new)
+            pod, counted = {"p": uid(write.value)}, {"m": self._present()}
+            if _is_own(write.new):
+                yield from lead(("create", pod | counted), ("apply_creation", pod), ("observe", pod))
+            elif write.actor == AGENT:
+                yield from lead(("delete_surplus", pod | counted), ("apply_deletion", pod), ("observe_removal", pod))
+            else:
                 yield "evict", pod
 
 
-def _led(*proposals: Proposal) -> list[Proposal]:
-    """What a new leader does, its effect, and what the leader observes of that."""
+def assign(assignments: Sequence[tuple[str, ...]], pods: Sequence[str], replicas: Sequence[int]) -> Tuples:
+    """Return the functions of assignments, each of which gives the first replica to its first pod, and so on."""
+    return {
+        spec.replica: [(m, p, m.index(p) if p in m else 0) for m in assignments for p in pods],
+        spec.pod: [(m, x, (m[x:] or m or pods)[0]) for m in assignments for x in replicas],
+    }
+
+
+def lead(*proposals: Proposal) -> list[Proposal]:
+    """Return what a new leader does, from its start to its end."""
     controller = {"c": CONTROLLER}
-    return [("start", controller), *((name, controller | arguments) for name, arguments in proposals), ("stop", controller)]
+    return [("start", controller), *[(action, controller | arguments) for action, arguments in proposals], ("stop", controller)]
 
 
-def _is_own(value: Object, key: str) -> bool:
-    """Whether an object is a pod of a ReplicaSet."""
-    return key.startswith(PODS) and any(each["kind"] == "ReplicaSet" and each.get("controller") for each in owners(value))
+def _is_own(pod: Object | None) -> bool:
+    return any(owner["kind"] == "ReplicaSet" and owner.get("controller") for owner in owners(pod))
 
 
-def _replicas(change: Change) -> int:
-    """How many pods a ReplicaSet wants; 0 for other objects."""
-    return int(change.value["spec"]["replicas"]) if change.key.startswith(REPLICA_SETS) and change.new else 0
-
-
-REPLICA_SET = of_store(ReplicaSet, leaves_out)
+REPLICA_SET = of_store(ReplicaSet)

@@ -17,10 +17,12 @@ from kubeproof.conformance.explore.system import Event, Message, Model, Transiti
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Programs, Suspended
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Proposal, abstract
+from kubeproof.conformance.systems.kubernetes.refinement.store import api_of
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.conformance.systems.kubernetes.scripted.objects import HOSTNAME
 from kubeproof.impl.apiserver.quantities import parse
@@ -32,11 +34,6 @@ UNIT = 5 * 10**8
 """Half a CPU, in nanos: no pod of the explored clusters requests less."""
 UNITS_MAX = 6
 PODS = "/registry/pods/"
-
-Proposal = tuple[str, dict[str, Any]]
-"""An action with its arguments."""
-NOTHING = Abstract(Known(), frozenset(), (), Known(), frozenset())
-"""A step of another component, which the specification does not describe."""
 
 
 class Share(NamedTuple):
@@ -63,40 +60,29 @@ def leaves_out(model: Model) -> list[str]:
     """Why a model cannot be checked; empty if it can."""
     if not isinstance(model.system, Programs):
         return ["other systems than control-plane"]
-    programs = programs_of(model.system)
-    if not any(isinstance(each, SchedulerProgram) for each in programs.values()):
+    if not any(isinstance(each, SchedulerProgram) for each in model.system.programs):
         return ["clusters without a scheduler"]
-    has_nodes = any(pod.node for pod in _pods(api_of(programs).first).values())
+    has_nodes = any(pod.node for pod in _pods(api_of(model.system).first).values())
     return ["pods that are created with a node"] if has_nodes else []
-
-
-def programs_of(system: Programs) -> dict[str, Program]:
-    """The programs by the names of their components."""
-    return dict(zip(system.names, system.programs, strict=True))
-
-
-def api_of(programs: Mapping[str, Program]) -> Api:
-    """The API servers."""
-    (api,) = (each for each in programs.values() if isinstance(each, Api))
-    return api
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """The steps of API servers and schedulers."""
     assert isinstance(model.system, Programs)
-    programs = programs_of(model.system)
-    covered = [at for at, each in enumerate(programs.values()) if isinstance(each, Api | SchedulerProgram)]
+    covered = [at for at, each in enumerate(model.system.programs) if isinstance(each, Api | SchedulerProgram)]
     steps = [step for step in taken if step[0] in covered]
-    mapped, initial = Map(programs, steps), model.system.initial()
+    mapped, initial = Map(model.system, steps), model.system.initial()
     return Reading(mapped.world, [First(mapped.known(at, initial[at]), frozenset()) for at in covered], steps, mapped.abstract)
 
 
 class Map:
     """Maps the steps of these programs."""
 
-    def __init__(self, programs: Mapping[str, Program], steps: Iterable[Transition]) -> None:
-        self._names, self._api = tuple(programs), api_of(programs)
-        schedulers = [name for name, each in programs.items() if isinstance(each, SchedulerProgram)]
+    def __init__(self, system: Programs, steps: Iterable[Transition]) -> None:
+        self._names, self._api = system.names, api_of(system)
+        schedulers = [
+            name for name, each in zip(system.names, system.programs, strict=True) if isinstance(each, SchedulerProgram)
+        ]
         logs = {state.log for _, state, _, _ in steps if isinstance(state, Stored)}
         logs |= {step.state.log for _, _, _, step in steps if isinstance(step.state, Stored)}
         objects = [self._api.first, *(dict(changes) for log in logs for changes in log)]
@@ -157,7 +143,7 @@ class Map:
         """The step in terms of the specification."""
         component, before, cause, (after, sends, *_) = taken
         if not isinstance(before, Stored) and self._names[component] not in self.world.universes[spec.Scheduler]:
-            return NOTHING
+            return abstract(STUTTER)
         body = cause.body if isinstance(cause, Message) else None
         known, then = self.known(component, before), self.known(component, after)
         given = {*_remembered(before), *_facts(body)}

@@ -5,53 +5,53 @@ A controller's deletion names the UID of the pod that it has seen to fail, whate
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 
-from kubeproof.conformance.refinement.judge import Known, World
-from kubeproof.conformance.systems.kubernetes.model.api import Sent, Stored
-from kubeproof.conformance.systems.kubernetes.refinement.store import Change, Proposal, StoreMap, of_store
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    name,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
 from kubeproof.models import stateful_set as spec
 
-PODS, AGENT = "/registry/pods/", "statefulset-controller"
 
-
-class StatefulSet(StoreMap):
+class StatefulSet(OfStore):
     """All pods. The name of a pod stands for its ordinal."""
 
-    specification = spec.stateful_set
+    specification, kinds = spec.stateful_set, ("pods",)
 
-    def world(self) -> World:
-        names = {name: change.key for name, change in self.every.items() if change.key.startswith(PODS)}
-        ordinals = {(name,): key for name, key in names.items()}
-        return World({spec.Pod: sorted(names), spec.Ordinal: sorted({*names.values()})}, {}, {spec.ordinal: ordinals})
+    def fixed(self) -> Elements:
+        return {spec.Ordinal: [*map(name, self.versions("pods"))]}
 
-    def known(self, state: Stored | None) -> Known:
-        known = Known()
-        pods = {name: change for name, change in self.last(state).items() if change.key.startswith(PODS)}
-        known.close(spec.present, (), *(name for name, change in pods.items() if change.new))
-        known.close(spec.failed, (), *(name for name, change in pods.items() if _has_failed(change)))
-        return known
+    def rigid(self, _elements: Elements) -> Tuples:
+        return {spec.ordinal: [(uid(pod), name(pod)) for pod in self.versions("pods")]}
 
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        for change in self.new(before, after):
-            pod = {"p": change.uid}
-            if not change.key.startswith(PODS):
-                continue
-            if change.old is None:
-                yield "create", pod
-            if change.new and _has_failed(change) and not (change.old and _has_failed(change._replace(new=change.old))):
-                yield "fail", pod
-            if change.new is None and sent is not None and sent.agent.endswith(AGENT):
-                meant = json.loads(sent.body)["preconditions"]["uid"]
-                yield "condemn", {"p": meant}
-                yield "delete", pod | {"q": meant}
-            elif change.new is None:
-                yield "evict", pod
+    def state(self) -> Tuples:
+        return {
+            spec.present: [pod for pod, write in self.last.items() if write.new],
+            spec.failed: [pod for pod, write in self.last.items() if _has_failed(write.value)],
+        }
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        pod = {"p": uid(write.value)}
+        if write.creates:
+            yield "create", pod
+        if _has_failed(write.new) and not _has_failed(write.old):
+            yield "fail", pod
+        if write.new is None and write.actor == "statefulset-controller":
+            meant = write.body["preconditions"]["uid"]
+            yield "condemn", {"p": meant}
+            yield "delete", pod | {"q": meant}
+        elif write.new is None:
+            yield "evict", pod
 
 
-def _has_failed(change: Change) -> bool:
-    return bool(change.value["status"].get("phase") == "Failed")
+def _has_failed(pod: Object | None) -> bool:
+    return bool(at(pod, "status", "phase") == "Failed")
 
 
 STATEFUL_SET = of_store(StatefulSet)

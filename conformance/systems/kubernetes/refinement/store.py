@@ -1,180 +1,138 @@
-"""The steps of the API servers as changes of objects, for the specifications that describe what controllers do to the store.
+"""Supplies the writes of the clusters of model/, whose API servers have a log of them in their state.
 
-The stored objects are known completely, and so is the history of each. A request is served within one step, so the map explains
-each of its writes by the request, or by what others do in between.
+A request is served within one step. So each of its writes is explained by the request, or by what others do in between.
 """
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
-from functools import cached_property
-from typing import Any, ClassVar, NamedTuple
+from collections.abc import Iterable
+from functools import cache
+from itertools import chain
+from math import inf
+from typing import NamedTuple
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Transition
-from kubeproof.conformance.explore.system import Step as Taken
-from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
+from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Programs
-from kubeproof.impl.client.requests import Object
-from kubeproof.models.logic.formulas import Relation
-from kubeproof.models.logic.specification import Specification
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Program, Programs
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, namespace, uid
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    STUTTER,
+    Abstraction,
+    Explained,
+    abstract,
+    freeze,
+    known,
+)
+from kubeproof.impl.apiserver.storage.objects import decoded
 
-Proposal = tuple[str, dict[str, Any]]
-"""An action with its arguments."""
-NOTHING = Abstract(Known(), frozenset(), (), Known(), frozenset())
-"""A step of another component, which the specification does not describe."""
-Log = tuple[Changes, ...]
-"""The writes since the beginning. The first one made the objects that there are then."""
 
+class Served(NamedTuple):
+    """A step of the API servers: the state after it, and its request and response if it has any."""
 
-class Change(NamedTuple):
-    """A write to one object. `old` is None if it has created the object, `new` if it has removed it."""
-
-    version: int
-    """The object has it after the write."""
-    key: str
-    old: Object | None
-    new: Object | None
-
-    @property
-    def value(self) -> Object:
-        """The object, as it was last."""
-        value = self.new or self.old
-        assert value is not None
-        return value
+    state: Stored
+    sent: Sent | None = None
+    response: object = None
 
     @property
-    def uid(self) -> str:
-        """Its uid. Allocated addresses have none, and their key is never used again for something else."""
-        return str(self.value["metadata"].get("uid", self.key))
+    def observed(self) -> list[float]:
+        """The latest revision in the cache of each API server. Server 0 does not lag."""
+        return [inf, *[FIRST_VERSION + 1 + max(numbers, default=-1) for numbers in self.state.seen]]
 
 
-class StoreMap:
-    """Maps the steps of the API servers. Each specification says what is known after some writes, and what explains new ones."""
-
-    specification: ClassVar[Specification]
-
-    def __init__(self, api: Api, steps: Iterable[Transition]) -> None:
-        self.api = api
-        self.servers = range(1 + api.lagging)
-        self._first: Changes = tuple(sorted(api.first.items()))
-        self.states = {state for _, before, _, step in steps for state in (before, step.state) if isinstance(state, Stored)}
-        self.logs = sorted({self.log(state) for state in self.states} | {(self._first,)}, key=repr)
-        self._changes: dict[Log, tuple[tuple[Change, ...], ...]] = {(): ()}
-
-    @cached_property
-    def every(self) -> dict[str, Change]:
-        """The last change of each object that there ever is, by its uid."""
-        return {each.uid: each for log in self.logs for changes in self.changes(log) for each in changes}
-
-    def world(self) -> World:
-        """The elements of the sorts, and what never changes."""
-        raise NotImplementedError
-
-    def known(self, state: Stored | None) -> Known:
-        """What is known of the store."""
-        raise NotImplementedError
-
-    def calls(self, before: Stored | None, after: Stored, sent: Sent | None) -> Iterator[Proposal]:
-        """The actions that explain a step."""
-        raise NotImplementedError
-
-    def log(self, state: Stored | None) -> Log:
-        """The writes that have led to a state."""
-        return () if state is None else (self._first, *state.log)
-
-    def changes(self, log: Log) -> tuple[tuple[Change, ...], ...]:
-        """What each write has changed."""
-        if log not in self._changes:
-            before = self.changes(log[:-1])
-            live = {each.key: each.new for changes in before for each in changes}
-            version = FIRST_VERSION + len(before)
-            new = [Change(version, key, live.get(key), json.loads(data) if data else None) for key, data in log[-1]]
-            self._changes[log] = (*before, tuple(new))
-        return self._changes[log]
-
-    def new(self, before: Stored | None, after: Stored) -> list[Change]:
-        """What the writes of a step have changed."""
-        return [each for changes in self.changes(self.log(after))[len(self.log(before)) :] for each in changes]
-
-    def version(self, state: Stored | None, key: str) -> int:
-        """The version of an object."""
-        return max(each.version for changes in self.changes(self.log(state)) for each in changes if each.key == key)
-
-    def last(self, state: Stored | None) -> dict[str, Change]:
-        """The last change of each object until then, by its uid."""
-        return {each.uid: each for changes in self.changes(self.log(state)) for each in changes}
-
-    def shown(self, state: Stored | None, server: int) -> tuple[tuple[Change, ...], ...]:
-        """What the writes have changed that an API server has seen. Server 0 sees all at once."""
-        changes = self.changes(self.log(state))
-        return changes if state is None or server == 0 else changes[: 2 + max(state.seen[server - 1], default=-1)]
+class OfStore(Abstraction):
+    """It follows steps that are Served, and may explain those of other components."""
 
     def covers(self, program: Program) -> bool:  # noqa: ARG002
-        """Whether the specification also describes this program."""
+        """Whether the specification also describes a component."""
         return False
 
-    def of_program(self, before: Hashable, after: Hashable) -> Abstract:  # noqa: ARG002
-        """The step of such a program, in terms of the specification."""
-        return NOTHING
-
-    def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification."""
-        _, before, _, (after, *_) = taken
-        if not isinstance(after, Stored):
-            return self.of_program(before, after)
-        assert before is None or isinstance(before, Stored)
-        return abstract(self.known(before), self.calls(before, after, sent_by(taken)), self.known(after))
+    def explain_other(self, taken: Transition) -> Explained:  # noqa: ARG002
+        """Return the step of such a component."""
+        return STUTTER
 
 
-def sent_by(taken: Transition) -> Sent | None:
-    """The request that a step serves."""
-    _, _, cause, _ = taken
-    body = cause.body if isinstance(cause, Message) else None
-    return body.request if isinstance(body, Asked) and isinstance(body.request, Sent) else None
+def of_store(make: type[OfStore]) -> RefinementMap:
+    """Return the refinement mapping. The first step creates the objects that there are at the start."""
 
-
-def abstract(before: Known, calls: Iterable[Proposal], after: Known, given: Facts = frozenset()) -> Abstract:
-    """A step with the actions that explain it."""
-    return Abstract(before, given, tuple([Call(name, tuple(arguments.items())) for name, arguments in calls]), after, frozenset())
-
-
-def only(known: Known, relation: Relation, tuples: Iterable[tuple[Any, ...]]) -> None:
-    """Record that the relation holds for these tuples only."""
-    known.closed[relation] = {()}
-    known.true[relation] = set(tuples)
-
-
-def of_store(make: type[StoreMap], leaves_out: Callable[[Api], list[str]] = lambda _: []) -> RefinementMap:
-    """The refinement map of the specification. The first step makes the objects that there are at the beginning."""
-
-    def why(model: Model) -> list[str]:
-        return leaves_out(_api(model)) if isinstance(model.system, Programs) else ["other systems than control-plane"]
+    def leaves_out(model: Model) -> list[str]:
+        if not isinstance(model.system, Programs):
+            return ["other systems than control-plane"]
+        return make(_decode((_first(api_of(model.system)),))).leaves_out()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
-        api, programs = _api(model), dict(enumerate(_programs(model)))
-        taken = tuple(taken)
-        mapped = make(api, taken)
-        covered = [at for at, each in programs.items() if each is api or mapped.covers(each)]
-        steps = [step for step in taken if step[0] in covered]
-        setup = covered[0], None, Event("set up"), Taken(api.initial())
-        return Reading(mapped.world(), [First(mapped.known(None), frozenset())], steps, mapped.abstract, [setup])
+        assert isinstance(model.system, Programs)
+        api, programs, decode = api_of(model.system), model.system.programs, cache(_decode)
+        first, number = _first(api), programs.index(api)
+        setup = number, None, Event("set up"), Step(api.initial())
+        others = [at for at, program in enumerate(programs) if make(()).covers(program)]
+        steps = [step for step in taken if step[0] in (number, *others)]
+        logs = sorted({step.state.log for *_, step in (setup, *steps) if isinstance(step.state, Stored)}, key=repr)
+        writes = [*{repr(write): write for log in logs for write in decode((first, *log))}.values()]
+        whole = make(writes)
 
-    return RefinementMap(make.specification, why, read)
+        @cache
+        def explain(transition: Transition) -> Explained:
+            component, before, cause, (after, sends, *_) = transition
+            if not isinstance(after, Stored):
+                return whole.explain_other(transition) if component in others else STUTTER
+            body = cause.body if isinstance(cause, Message) else None
+            sent = body.request if isinstance(body, Asked) and isinstance(body.request, Sent) else None
+            abstraction, past = make(writes), list[Write]()
+            if isinstance(before, Stored):
+                past = decode((first, *before.log))
+                abstraction.resume(past, Served(before, sent))
+            log = _unmerge(api, before, after) if api.is_normalized and isinstance(before, Stored) else after.log
+            new = decode((first, *log))[len(past) :]
+            if sent:
+                new = [write._replace(actor=actor_of(sent.agent), request=sent.request()) for write in new]
+            response = next((each.body.answer for each in sends if isinstance(each.body, Answered)), None)
+            return abstraction.take(new, Served(after, sent, response))
+
+        world, start = whole.world({*map(explain, (setup, *steps))}), First(known(freeze(whole.state())), frozenset())
+        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup])
+
+    return RefinementMap(make.specification, leaves_out, read)
 
 
-def _programs(model: Model) -> tuple[Program, ...]:
-    assert isinstance(model.system, Programs)
-    return model.system.programs
+def api_of(system: Programs) -> Api:
+    """Return the API servers."""
+    return next(program for program in system.programs if isinstance(program, Api))
 
 
-def _api(model: Model) -> Api:
-    (api,) = (each for each in _programs(model) if isinstance(each, Api))
-    return api
+def path_of(write: Write) -> str:
+    """Return the key of a written object, such as pods/default/web."""
+    return "/".join(filter(None, (write.kind, namespace(write.value), name(write.value))))
 
 
-def owners(value: Mapping[str, Any]) -> list[Object]:
-    """The references of an object to its owners."""
-    return value["metadata"].get("ownerReferences") or []
+def is_marked(write: Write) -> bool:
+    """Whether an object gets its deletion timestamp. One of the first objects may have it from the start."""
+    return write.new is not None and is_deleted(write.new) and (write.creates or write.deletes)
+
+
+def _first(api: Api) -> Changes:
+    return tuple(sorted(api.first.items()))
+
+
+def _unmerge(api: Api, before: Stored, after: Stored) -> tuple[Changes, ...]:
+    """Return a log that continues the one before. That of a normalized state has all writes as one."""
+    old, new = ({**api.first, **dict(chain(*state.log))} for state in (before, after))
+    return *before.log, tuple([(key, new.get(key)) for key in sorted(old | new) if old.get(key) != new.get(key)])
+
+
+def _decode(log: tuple[Changes, ...]) -> list[Write]:
+    """Return the writes of a log. A record of an allocated address gets a name, and its key as its UID."""
+    writes, objects = list[Write](), dict[str, Object | None]()
+    for revision, changes in enumerate(log, FIRST_VERSION):
+        for key, data in changes:
+            _, _, kind, *path = key.split("/")
+            new = decoded(data.encode(), revision) if data else None
+            if new is not None:
+                new["metadata"] = {"uid": key} | new["metadata"] | {"name": "".join(path[-1:])}
+            old = objects.get(key)
+            is_replaced = old and new and uid(old) != uid(new)  # in a normalized state
+            pairs = [(old, None), (None, new)] if is_replaced else [(old, new)]
+            writes += [Write("", kind, *pair, revision=revision) for pair in pairs]
+            objects[key] = new
+    return writes

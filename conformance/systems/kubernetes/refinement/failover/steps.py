@@ -1,80 +1,72 @@
-"""Makes a refinement mapping of a function that explains one step by the states before and after it.
+"""Supplies the writes of `kubeproof explore failover`.
 
-A state has no history, and names its pods anew at each step. So each step has its own elements: the pods and nodes that it
-mentions, with the names from before. Specifications treat all elements alike, so these steps join to one behavior.
+A state has no history, and names its pods anew at each step. So each step starts from the objects before it, and has its own
+elements, with the names from before. Specifications treat all elements alike, so these steps join to one behavior.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cache
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Event, Model, Transition
-from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
+from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
-from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, State, renamed_state
+from kubeproof.conformance.systems.kubernetes.model.failover.state import REPLICA, State, renamed_state
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
-from kubeproof.models.logic.formulas import Function, Relation, Sort
-from kubeproof.models.logic.specification import Specification
-
-Proposal = tuple[str, dict[str, Any]]
-"""An action with its arguments."""
-Tuples = Mapping[Relation, Iterable[Any]]
-"""All tuples for which each relation holds; for one of a single argument, its elements. Other relations are unknown."""
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Explained
 
 
-class Explained(NamedTuple):
-    """A step in the terms of a specification. If no actions explain it, `calls` has the nearest ones, of which a guard fails."""
+class Moved(NamedTuple):
+    """A step with the states before and after it."""
 
-    elements: Mapping[Sort, Iterable[Any]]
-    before: Tuples
-    calls: Iterable[Proposal]
-    after: Tuples
-    values: Mapping[Function, Mapping[tuple[Any, ...], Any]] = {}
+    before: State
+    move: Move
+    after: State
 
 
-Explain = Callable[[State, Move, State], Explained]
-
-
-def of_failover(specification: Specification, explain: Explain, leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
-    """Return the refinement mapping."""
+def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
+    """Return the refinement mapping. The objects of a state count as created in the order of the abstraction's `kinds`."""
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
-        cluster, abstract = _cluster(model), cache(_abstract)
+        cluster, localized = model.system, dict[Explained, Abstract]()
 
-        def translated(step: Transition) -> Abstract:
-            _, state, event, _ = step
+        def translate(transition: Transition) -> Abstract:
+            _, state, event, _ = transition
+            assert isinstance(cluster, Cluster)
             assert isinstance(state, State)
             assert isinstance(event, Event)
             move = cluster.move(state, event)
             after = move.after
             for renaming in filter(None, reversed(move.renamings)):
                 after = renamed_state(after, renaming.inverse)
-            found = explain(state, move, after)
-            return abstract(
-                tuple([(sort, tuple(sorted({*elements}))) for sort, elements in found.elements.items()]),
-                _frozen(found.before),
-                tuple([Call(name, tuple(arguments.items())) for name, arguments in found.calls]),
-                _frozen(found.after),
-                tuple([(function, frozenset(values.items())) for function, values in found.values.items()]),
-            )
+            step = Moved(state, move, after)
+            past = [_write(None, item) for kind in make.kinds or () for item in of(state.items, kind)]
+            abstraction = make(past)
+            abstraction.resume(past, step)
+            exchanges = move.effect.exchanges if move.effect else ()
+            explained = abstraction.take([_write(each.before, each.served.after) for each in exchanges if each.has_changed], step)
+            if explained not in localized:
+                localized[explained] = abstraction.localize(explained)
+            return localized[explained]
 
-        return Reading(World({}, {}, {}), [], [*taken], translated)
+        return Reading(make(()).world(), [], [*taken], translate)
 
     def uncovered(model: Model) -> list[str]:
         return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]
 
-    return RefinementMap(specification, uncovered, read)
+    return RefinementMap(make.specification, uncovered, read)
 
 
-def restores(cluster: Cluster) -> list[str]:
-    """Name the restore of a backup, if the cluster has one."""
-    return ["the restore of a backup"] if BACKUP in cluster.settings.keepers else []
+def _write(old: Item | None, new: Item | None) -> Write:
+    written = new or old
+    assert written is not None
+    return Write("", written.collection, old.value if old else None, new.value if new else None)
 
 
 def other_writers(cluster: Cluster) -> list[str]:
@@ -84,28 +76,13 @@ def other_writers(cluster: Cluster) -> list[str]:
     return ["lists from an API server that lags"] if REPLICA in cluster.settings.keepers else []
 
 
+def beyond(cluster: Cluster, workload: str, *moves: str) -> list[str]:
+    """Name what a specification of one workload does not cover, which lacks some moves."""
+    if cluster.settings.workload.resource.plural != f"{workload}s":
+        return [f"other workloads than {workload}"]
+    return other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
+
+
 def pods_of(state: State) -> dict[str, Item]:
     """Return the stored pods by their uids."""
     return {each.uid: each for each in of(state.items, "pods")}
-
-
-def _cluster(model: Model) -> Cluster:
-    assert isinstance(model.system, Cluster)
-    return model.system
-
-
-Frozen = tuple[tuple[Any, frozenset[Any]], ...]
-
-
-def _frozen(tuples: Tuples) -> Frozen:
-    return tuple([(each, frozenset(zip(some) if len(each.sorts) == 1 else some)) for each, some in tuples.items()])
-
-
-def _abstract(
-    elements: tuple[tuple[Sort, Sequence[Any]], ...], before: Frozen, calls: tuple[Call, ...], after: Frozen, values: Frozen
-) -> Abstract:
-    def known(relations: Frozen) -> Known:
-        return Known({each: set(tuples) for each, tuples in relations}, {each: {()} for each, _ in relations})
-
-    functions = {function: dict(pairs) for function, pairs in values}
-    return Abstract(known(before), frozenset(), calls, known(after), frozenset(), dict(elements), functions)

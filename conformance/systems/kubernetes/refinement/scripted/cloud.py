@@ -6,13 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
 from kubeproof.impl.cloud import USER_AGENT
@@ -43,24 +38,23 @@ class Balancers(Abstraction):
     def state(self) -> Tuples:
         protected = [key for key, service in self._services.items() if FINALIZER in finalizers(service)]
         return {
-            spec.leads: [(USER_AGENT,)] * self._leads,
-            spec.present: unary(key for key, service in self._services.items() if service),
-            spec.deleting: unary(key for key, service in self._services.items() if is_deleted(service)),
-            spec.finalizer: unary(protected),
+            spec.leads: [USER_AGENT] if self._leads else [],
+            spec.present: [key for key, service in self._services.items() if service],
+            spec.deleting: [key for key, service in self._services.items() if is_deleted(service)],
+            spec.finalizer: protected,
             spec.protected: [(USER_AGENT, key) for key in protected],
-            spec.balancer: unary(self._balancers),
+            spec.balancer: self._balancers,
             spec.creating: (),
         }
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         if step.name == CRASH:
             yield "stop", LEADER
         if step.name == CRASH or not self._leads:
             self._leads = True
             yield "start", LEADER
+        yield from super().follow(writes, step)
         match step.cause:
-            case Write() as write:
-                yield from self._of_service(write)
             case EnsureLoadBalancer(service):
                 yield "request_balancer", LEADER | {"s": service}
                 yield "lose_request" if step.name == ERROR else "create_balancer", LEADER | {"s": service}
@@ -70,7 +64,7 @@ class Balancers(Abstraction):
                 self._balancers.discard(service)
                 yield "delete_balancer", LEADER | {"s": service}
 
-    def _of_service(self, write: Write) -> Iterator[Proposal]:
+    def explain(self, write: Write) -> Iterator[Proposal]:
         key = f"{namespace(write.value)}/{name(write.value)}"
         self._services[key], service = write.new, {"s": key}
         had_finalizer, has_finalizer = (FINALIZER in finalizers(value) for value in (write.old, write.new))

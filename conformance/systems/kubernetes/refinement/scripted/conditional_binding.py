@@ -10,15 +10,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULER
 from kubeproof.models import conditional_binding as spec
@@ -43,7 +37,7 @@ class ConditionalBinding(Abstraction):
         return {
             spec.bound: [(pod, share.node) for pod, share in self._shares.items()],
             spec.share: self._shares.items(),
-            spec.deleted: unary(self._deleted),
+            spec.deleted: self._deleted,
             spec.reads: [(SCHEDULER, pod) for pod in self._read],
             spec.requested: (),
             spec.unchanged: (),
@@ -56,20 +50,19 @@ class ConditionalBinding(Abstraction):
         shares = elements[spec.Share]
         return {spec.node: [(share, share.node) for share in shares], spec.has: [(h, unit) for h in shares for unit in h.units]}
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        if not isinstance(write := step.what, Write):
-            return
-        pod = uid(write.value)
-        taken = {other: share for other, share in self._shares.items() if other not in self._deleted}
-        if pod in taken and (write.new is None or has_ended(write.new)):
-            self._deleted.add(pod)
-            self._read.discard(pod)
-            yield from (("delete", {"p": pod}), ("observe_deletion", {"s": SCHEDULER, "p": pod}))
-        elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
-            share = self._shares[pod] = share_for(write.value, node, taken)
-            self._read |= {other for other, its in taken.items() if its.node == share.node}
-            yield "read", {"s": SCHEDULER, "n": share.node}
-            yield from (("request", {"s": SCHEDULER, "p": pod, "h": share}), ("bind", {"p": pod, "h": share}))
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        for write in writes:
+            pod = uid(write.value)
+            taken = {other: share for other, share in self._shares.items() if other not in self._deleted}
+            if pod in taken and (write.new is None or has_ended(write.new)):
+                self._deleted.add(pod)
+                self._read.discard(pod)
+                yield from (("delete", {"p": pod}), ("observe_deletion", {"s": SCHEDULER, "p": pod}))
+            elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
+                share = self._shares[pod] = share_for(write.value, node, taken)
+                self._read |= {other for other, its in taken.items() if its.node == share.node}
+                yield "read", {"s": SCHEDULER, "n": share.node}
+                yield from (("request", {"s": SCHEDULER, "p": pod, "h": share}), ("bind", {"p": pod, "h": share}))
 
 
 CONDITIONAL_BINDING = of_scripts(ConditionalBinding)

@@ -12,15 +12,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import Share, has_whole_processors, share_for
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
@@ -77,11 +71,11 @@ class ControlPlane(Abstraction):
     def state(self) -> Tuples:
         return {
             spec.wanted: product([OWNER], range(self._wanted)),
-            spec.written: unary(self._written),
+            spec.written: self._written,
             spec.cached: product([SERVER], self._written),
-            spec.started: unary(self._sees),
-            spec.leads: unary(self._leaders.values()),
-            spec.fenced: unary(self._sees.keys() - self._leaders.values()),
+            spec.started: self._sees,
+            spec.leads: self._leaders.values(),
+            spec.fenced: self._sees.keys() - self._leaders.values(),
             spec.sees: [(process, version) for process, versions in self._sees.items() for version in versions],
             spec.awaits: [(process, version) for process, versions in self._awaits.items() for version in versions],
             spec.in_flight: (),
@@ -117,16 +111,12 @@ class ControlPlane(Abstraction):
             spec.has: [(share, unit) for share in elements[spec.Share] for unit in share.units],
         }
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for role in sorted({MANAGER, SCHEDULER} - self._leaders.keys()):
             yield from self._begin("start", (role, 0))
-        if isinstance(write := step.what, Write) and write.kind == "pods":
-            yield from self._of_pod(write, step)
-        elif isinstance(write, Write):
-            self._replicas = size(write.new)
-            yield from (("scale_up", {"o": OWNER, "x": replica}) for replica in range(self._wanted, self._replicas))
-            self._wanted = max(self._wanted, self._replicas)
-        elif step.name == CAUGHT_UP:
+        for write in writes:
+            yield from self._of_pod(write, step) if write.kind == "pods" else self._of_replica_set(write)
+        if step.name == CAUGHT_UP:
             yield from (("scale_down", {"o": OWNER, "x": replica}) for replica in range(self._replicas, self._wanted))
             self._wanted = self._replicas
         elif step.name == CRASH:
@@ -140,6 +130,11 @@ class ControlPlane(Abstraction):
     def _begin(self, action: str, process: Process) -> Iterator[Proposal]:
         self._leaders[process[0]], self._sees[process], self._awaits[process] = process, {*self._written}, {*self._written}
         yield from ((action, {"w": process}), ("relist", {"w": process, "a": SERVER}))
+
+    def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
+        self._replicas = size(write.new)
+        yield from (("scale_up", {"o": OWNER, "x": replica}) for replica in range(self._wanted, self._replicas))
+        self._wanted = max(self._wanted, self._replicas)
 
     def _of_pod(self, write: Write, step: Step) -> Iterator[Proposal]:
         pod = uid(write.value)

@@ -10,14 +10,8 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_healthy, name, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import disruption as spec
@@ -48,21 +42,21 @@ class Disruption(Abstraction):
         return int(self._budgets[0]["spec"]["minAvailable"])
 
     def rigid(self, _elements: Elements) -> Tuples:
-        return {spec.needed: unary(range(self._needed))}
+        return {spec.needed: range(self._needed)}
 
     def fixed(self) -> Elements:
         return {spec.Place: range(self._needed)}
 
     def state(self) -> Tuples:
         return {
-            spec.healthy: unary(self._healthy),
-            spec.disrupted: unary(self._disrupted),
-            spec.allowance: unary(range(self._needed, self._needed + self._allowed)),
+            spec.healthy: self._healthy,
+            spec.disrupted: self._disrupted,
+            spec.allowance: range(self._needed, self._needed + self._allowed),
             spec.keeps: [(pod, place) for place, pod in self._keepers.items()],
         }
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        if isinstance(write := step.what, Write):
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        for write in writes:
             yield from self._of_budget(write) if write.kind == BUDGETS else self._of_pod(write, step.objects)
             for place in range(self._needed + self._allowed):
                 if place not in self._keepers and (spare := self._spare()):

@@ -21,13 +21,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import filters as spec
@@ -52,17 +47,16 @@ class Filters(Abstraction):
     def state(self) -> Tuples:
         return {spec.counts: self._bound.items(), spec.bound: self._bound.items()}
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        if not isinstance(write := step.what, Write):
-            return
-        pod, self._objects = uid(write.value), step.objects
-        if pod in self._bound and (write.new is None or has_ended(write.new)):
-            del self._bound[pod]
-            yield from (("remove", {"p": pod}), ("forget", {"p": pod}))
-        elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
-            place = f"{name(node)} {labels(node)} {placement.strict_taints(node)}"
-            self._pods[pod], self._nodes[place], self._bound[pod] = write.value, node, place
-            yield from (("assume", {"p": pod, "n": place}), ("bind", {"p": pod, "n": place}))
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        for write in writes:
+            pod, self._objects = uid(write.value), step.objects
+            if pod in self._bound and (write.new is None or has_ended(write.new)):
+                del self._bound[pod]
+                yield from (("remove", {"p": pod}), ("forget", {"p": pod}))
+            elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
+                place = f"{name(node)} {labels(node)} {placement.strict_taints(node)}"
+                self._pods[pod], self._nodes[place], self._bound[pod] = write.value, node, place
+                yield from (("assume", {"p": pod, "n": place}), ("bind", {"p": pod, "n": place}))
 
     def fixed(self) -> Elements:
         return {spec.Taint: [*self._taints()], spec.Key: [key for node in self._nodes.values() for key in labels(node)]}

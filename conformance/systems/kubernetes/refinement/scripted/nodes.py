@@ -12,14 +12,8 @@ from fractions import Fraction
 from kubeproof.conformance.systems.kubernetes.objects.fields import condition, name
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, START, Step
 from kubeproof.models import nodes as spec
 
@@ -42,7 +36,7 @@ class Nodes(Abstraction):
     def state(self) -> Tuples:
         return {
             spec.leads: [()] * self._leads,
-            spec.evicted: unary(self._evicted),
+            spec.evicted: self._evicted,
             spec.silence: [(node, self._now - time) for node, time in self._heard.items()],
         }
 
@@ -55,7 +49,7 @@ class Nodes(Abstraction):
             spec.length: [(seconds, seconds) for seconds in elements[spec.Passage]],
         }
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         passage, self._now = Fraction(step.time) - self._now, Fraction(step.time)
         if passage:
             yield "time_passes", {"p": passage}
@@ -64,8 +58,9 @@ class Nodes(Abstraction):
         if step.name == CRASH or not self._leads:
             self._leads, self._heard = True, dict.fromkeys(self._heard, self._now)
             yield "start", {}
-        if not isinstance(write := step.what, Write):
-            return
+        yield from super().follow(writes, step)
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
         node = name(write.value)
         if write.kind == "leases":
             self._heard[node] = self._now

@@ -9,16 +9,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, controller, has_ended, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import rolling_update as spec
 
 
@@ -48,7 +41,7 @@ class RollingUpdate(Abstraction):
         return {
             spec.given: self._given,
             spec.observed: self._observed,
-            spec.present: unary(self._places),
+            spec.present: self._places,
             spec.place: self._places.items(),
         }
 
@@ -58,9 +51,8 @@ class RollingUpdate(Abstraction):
     def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
         return {spec.owner: self._owners.items()}
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        if isinstance(write := step.what, Write):
-            yield from self._of_pod(write) if write.kind == "pods" else self._of_replica_set(write)
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        return self._of_pod(write) if write.kind == "pods" else self._of_replica_set(write)
 
     def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
         owner = uid(write.value)

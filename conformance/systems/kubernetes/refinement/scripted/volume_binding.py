@@ -9,16 +9,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Elements,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, bound_volume, claimant, satisfies
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import volume_binding as spec
 
 
@@ -47,13 +40,12 @@ class VolumeBinding(Abstraction):
         return {
             spec.reserved: [(volume, claim) for volume, claim in self._reserved.items() if claim],
             spec.bound: [(claim, volume) for claim, volume in self._bound.items() if volume],
-            spec.gone: unary(self._gone),
-            spec.released: unary(self._released),
+            spec.gone: self._gone,
+            spec.released: self._released,
         }
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        if isinstance(write := step.what, Write):
-            yield from self._of_volume(write) if write.kind == VOLUMES else self._of_claim(write)
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        return self._of_volume(write) if write.kind == VOLUMES else self._of_claim(write)
 
     def _of_volume(self, write: Write) -> Iterator[Proposal]:
         volume, was, claim = name(write.value), claimant(write.old), claimant(write.value)

@@ -48,7 +48,7 @@ def test_a_scheduler_that_ignores_other_pods_is_rejected(monkeypatch: pytest.Mon
 def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not reasons("surge", workload="deployment", replicas=2, delays=0)
     monkeypatch.setattr(Rollout, "max_surge", 2)
-    assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.within_limit"}
+    assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.all_sizes_are_counted"}
 
 
 @pytest.mark.slow

@@ -8,15 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import SCALINGS
 from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.abstraction import (
-    Abstraction,
-    Proposal,
-    Tuples,
-    of_scripts,
-    unary,
-)
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import beyond, of_failover
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, Step
 from kubeproof.models import surge as spec
@@ -38,19 +35,21 @@ class Surge(Abstraction):
 
     def state(self) -> Tuples:
         given = [(holder, place) for place, holder in self._holders.items() if holder]
-        return {spec.allowed: unary(self._holders), spec.given: given}
+        return {spec.allowed: self._holders, spec.given: given}
 
-    def follow(self, step: Step) -> Iterator[Proposal]:
-        write = step.what
-        while step.name == CAUGHT_UP and len(self._holders) > self._limit:
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        while isinstance(step, Step) and step.name == CAUGHT_UP and len(self._holders) > self._limit:
             del self._holders[place := self._place_of("")]
             yield "lower_limit", {"x": place}
-        if isinstance(write, Write) and write.kind == "deployments":
+        yield from super().follow(writes, step)
+
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        if write.kind == "deployments":
             _, self._limit = limits(write.value)
             while len(self._holders) < self._limit:
                 self._holders[place := max(self._holders, default=0) + 1] = ""
                 yield "raise_limit", {"x": place}
-        elif isinstance(write, Write):
+        else:
             for _ in range(size(write.old), size(write.new)):
                 self._holders[place := self._place_of("")] = uid(write.value)
                 yield from (("observe", {}), ("grow", {"o": uid(write.value), "x": place}))
@@ -62,4 +61,5 @@ class Surge(Abstraction):
         return next((place for place, found in self._holders.items() if found == holder), min(self._holders, default=0))
 
 
-SURGE = of_scripts(Surge)
+OF_SCRIPTS = of_scripts(Surge)
+OF_FAILOVER = of_failover(Surge, lambda cluster: beyond(cluster, "deployment", SCALINGS))

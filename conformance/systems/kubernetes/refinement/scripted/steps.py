@@ -1,0 +1,56 @@
+"""Supplies the writes of scripts. One abstraction follows an execution from the empty store to its end."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import cache
+
+from kubeproof.conformance.explore.system import Event, Model, Transition
+from kubeproof.conformance.explore.system import Step as Taken
+from kubeproof.conformance.refinement.judge import Abstract
+from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Abstraction, abstract, freeze, known
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Fault, Step
+from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
+
+
+def of_scripts(make: type[Abstraction]) -> RefinementMap:
+    """Return the refinement mapping. The abstraction is made with the writes of the execution without faults."""
+
+    def leaves_out(model: Model) -> list[str]:
+        if not isinstance(model.system, Executions):
+            return ["other systems than scripted"]
+        return make(_writes(model.system)).leaves_out()
+
+    def read(model: Model, taken: Iterable[Transition]) -> Reading:
+        executions = model.system
+        assert isinstance(executions, Executions)
+        setup, writes = executions.setup.steps, _writes(executions)
+
+        @cache
+        def follow(faults: tuple[Fault, ...]) -> list[Abstract]:
+            return [*_translate(make(writes), [*setup, *executions.steps(faults)])]
+
+        def translate(step: Transition) -> Abstract:
+            after = step[3].state
+            assert isinstance(after, Position)
+            return follow(after.faults)[len(setup) + after.steps - 1]
+
+        positions = range(1 - len(setup), 1)
+        prepared = [(0, Position(steps=steps - 1), Event("set up"), Taken(Position(steps=steps))) for steps in positions]
+        start = make(writes)
+        return Reading(start.world(), [First(known(freeze(start.state())), frozenset())], [*taken], translate, prepared)
+
+    return RefinementMap(make.specification, leaves_out, read)
+
+
+def _writes(executions: Executions) -> list[Write]:
+    return [step.what for step in (*executions.setup.steps, *executions.steps(())) if isinstance(step.what, Write)]
+
+
+def _translate(abstraction: Abstraction, steps: Iterable[Step]) -> Iterator[Abstract]:
+    for step in steps:
+        writes = [step.what] if isinstance(step.what, Write) else []
+        is_foreign = writes and not abstraction.select(writes)
+        yield abstract(STUTTER) if is_foreign else abstraction.localize(abstraction.take(writes, step))
