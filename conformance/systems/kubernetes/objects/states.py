@@ -112,14 +112,13 @@ def _entries(kind: str, value: Object) -> set[Hashable]:
         terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
         if any(term["topologyKey"] != HOSTNAME for term in terms):
             entries.add((kind, REPELS, ""))
-    if _is_unsettled(kind, value):
+    if _is_unsettled(kind, value) and any(owner["kind"] == "Job" for owner in owners(value)):
         entries.add((kind, UNSETTLED, controller(value)))
     return entries
 
 
 def _is_unsettled(kind: str, value: Object) -> bool:
-    is_of_job = kind == "pods" and any(owner["kind"] == "Job" for owner in owners(value))
-    return is_of_job and (bool(finalizers(value)) or not has_ended(value))
+    return kind == "pods" and (bool(finalizers(value)) or not has_ended(value))
 
 
 def _is_moved(write: Write) -> bool:
@@ -127,7 +126,7 @@ def _is_moved(write: Write) -> bool:
     old, new = write.old, write.new
     if old is None or new is None:
         return False
-    has_settled = _is_unsettled(write.kind, old) != _is_unsettled(write.kind, new)
+    has_settled = has_ended(new) and _is_unsettled(write.kind, old) != _is_unsettled(write.kind, new)
     return has_settled or owners(old) != owners(new) or node_of(old) != node_of(new)
 
 

@@ -153,22 +153,20 @@ class _Progress:
         return {end for end, is_so in (("Failed", has_failed), ("Complete", has_succeeded)) if is_so}
 
 
-def _tracked(history: History, job: str) -> set[str]:
-    return {uid(pod) for pod in history.objects.unsettled_pods(job) if TRACKING in finalizers(pod)}
+def _is_still_tracked(history: History, pod: Object) -> bool:
+    return TRACKING in finalizers(history.objects.with_uid("pods", uid(pod)))
 
 
 def _least_progress(history: History, job: Object) -> _Progress:
-    """Return the progress that the controller must have observed."""
-    tracked = _tracked(history, uid(job))
-    return _Progress(job, [pod for pod in history.oldest.unsettled_pods(uid(job)) if has_ended(pod) and uid(pod) in tracked])
+    """Return the progress that the controller must have observed. With a stale Job it overlooks a pod that it has counted."""
+    pods = history.oldest.unsettled_pods(uid(job))
+    return _Progress(job, [pod for pod in pods if has_ended(pod) and _is_still_tracked(history, pod)])
 
 
 def _most_progress(history: History, job: Object, without: Object | None = None) -> _Progress:
     """Return the progress that the controller may have observed. It knows which finalizers it has removed."""
-    tracked, pods = _tracked(history, uid(job)), history.controlled_versions("pods", uid(job))[::-1]
-    return _Progress(
-        job, [pod for pod in pods if pod is not without and (uid(pod) in tracked or TRACKING not in finalizers(pod))]
-    )
+    pods = [pod for pod in reversed(history.controlled_versions("pods", uid(job))) if pod is not without]
+    return _Progress(job, [pod for pod in pods if TRACKING not in finalizers(pod) or _is_still_tracked(history, pod)])
 
 
 def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Finding]) -> Finding:
@@ -181,9 +179,9 @@ def _check_start(write: Write, history: History, check: Callable[[Object, list[O
     if not versions or any(check(job, pods) for job in versions):
         return True if versions else None
     arrivals = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
-    unknown = {uid(other.value) for other in arrivals if not (other.creates and other.actor == JOBS and other.is_acknowledged)}
-    if len(versions) == 1 and len(arrivals) >= LONG_PASS:
+    if len(arrivals) >= LONG_PASS and history.oldest.with_uid("jobs", owner) is versions[-1]:
         return None
+    unknown = {uid(other.value) for other in arrivals if not (other.creates and other.actor == JOBS and other.is_acknowledged)}
     findings = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
     return any(findings) or findings[-1]
 
@@ -259,6 +257,8 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
         active = [name(pod) for pod in history.objects.unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
         if active:
             return Violation("no active pod at its end", ", ".join(active))
+    elif all(_count(job, end) == _count(old, end) for end in ("succeeded", "failed")):
+        return None
     done = _parse_indexes(at(job, "status", "completedIndexes"))
     for end in "succeeded", "failed":
         pods = [history.objects.with_uid("pods", its_uid) for its_uid in _uncounted(job, end) - _uncounted(old, end)]
