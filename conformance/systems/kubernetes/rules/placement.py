@@ -66,10 +66,12 @@ class Cache(NamedTuple):
         return _placed(self.pods.on_node("pods", name(node)), pod)
 
     def find_peers(self, pod: Object, term: Object) -> list[Object]:
-        """Return the other pods that occupy any node, and that a term of a pod's affinity is about."""
+        """Return the other pods that occupy any node, and that a term or a constraint of a pod is about."""
         within = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
-        others = _placed([other for its_name in within for other in self.pods.all("pods", its_name)], pod)
-        return [other for other in others if _matches(term, pod, other, self.objects)]
+        wanted = (at(term, "labelSelector", "matchLabels") or {}).items()  # This cheap test spares most pods the others.
+        pods = (other for its_name in within for other in self.pods.all("pods", its_name))
+        others = [other for other in pods if wanted <= (other["metadata"].get("labels") or {}).items()]
+        return [other for other in _placed(others, pod) if _matches(term, pod, other, self.objects)]
 
 
 def _placed(pods: Iterable[Object], besides: Object) -> list[Object]:
@@ -255,8 +257,9 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
 
 def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
     """Yield the pods that a pod may repel, or that may repel it. The domain of a host name is taken to be one node."""
-    yield from cache.find_neighbours(pod, node)
-    for term in items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED):
+    terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
+    yield from _placed([other for other in cache.pods.on_node("pods", name(node)) if terms or "affinity" in other["spec"]], pod)
+    for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
     yield from _placed(cache.pods.repelling_pods(), pod)
@@ -266,13 +269,12 @@ def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
 def anti_affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
     Otherwise the failure of one domain takes both."""
-    applies = has_terms = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
+    applies = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
     for other in _rivals(pod, node, cache):
-        if has_terms or "affinity" in other["spec"]:
-            for key in sorted(repelling_keys(pod, other, cache.objects) | repelling_keys(other, pod, cache.objects)):
-                if share_a_domain(key, node, cache.find_node(other)):
-                    return Violation(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
-                applies = True
+        for key in sorted(repelling_keys(pod, other, cache.objects) | repelling_keys(other, pod, cache.objects)):
+            if share_a_domain(key, node, cache.find_node(other)):
+                return Violation(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
+            applies = True
     return applies or None
 
 
@@ -289,8 +291,10 @@ def affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     keys = dict.fromkeys(term["topologyKey"] for term in terms)
     certain = [cache.find_node(other) for other in keep_matching(cache.find_peers(pod, terms[0]))]
     possible = certain + [cache.find_node(other) for other in keep_matching(cache.possible)]
-    is_first = keep_matching([pod]) and not any(key in labels(other) for other in certain for key in keys)
-    is_free = is_first or keep_matching(cache.pending)
+    has_peers = any(key in labels(other) for other in certain for key in keys)
+    # A pod in flight may be anywhere, unless the same affinity ties it to these peers.
+    loose = [other for other in cache.pending if not has_peers or other["spec"].get("affinity") != pod["spec"]["affinity"]]
+    is_free = keep_matching(loose if has_peers else [pod, *loose])
     for key in keys:
         if key not in labels(node) or not (is_free or any(share_a_domain(key, node, other) for other in possible)):
             return Violation(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
@@ -327,8 +331,8 @@ def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     if missing := keys - labels(node).keys():
         return Violation(f"a node with the label {min(missing)}", name(node))
     nodes = [other for other in cache.objects.all("nodes") if keys <= labels(other).keys()]
-    others = _placed(cache.pods.all("pods", namespace(pod)), pod)
     for constraint in constraints:
+        others = cache.find_peers(pod, constraint)
         key, skew = constraint["topologyKey"], constraint["maxSkew"]
         domains = {name(other): labels(other)[key] for other in nodes if _is_eligible(constraint, pod, other)}
         own = _count(constraint, pod, others, domains)[labels(node)[key]] + _selects_peer(constraint, pod, pod)

@@ -140,6 +140,12 @@ def test_a_pod_may_follow_one_whose_binding_is_in_flight(cluster):
     assert [*cluster.place("second", "b", **near)] == ["affinity_is_kept"]
 
 
+def test_pods_in_flight_do_not_excuse_each_other_for_the_same_affinity(cluster):
+    pods = [cluster.create(f"web-{number}", affinity=affinity("podAffinity", HOSTNAME)) for number in range(3)]
+    assert not cluster.bind(pods[0], "a")
+    assert [*cluster.bind(pods[1], "b")] == ["affinity_is_kept"]
+
+
 def test_bindings_in_flight_may_even_out_a_skew(cluster):
     pods = [cluster.create(f"web-{number}", **spread()) for number in range(4)]
     assert not cluster.bind(pods[0], "a")
