@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from datetime import datetime
+from zlib import crc32
 
 import msgspec
 from msgspec import Raw, field
@@ -191,14 +192,14 @@ class AuditReader:
         if verb == "list":
             return _list(event, reference, request, resource, response)
         is_plain = verb == "create" and not reference.subresource and resource != "bindings"
-        body = NOTHING_SENT if is_plain else body_of(event.request_object, verb)
+        body = body_of(event.request_object, "update" if is_plain else verb)
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
             return (_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
             return _collection(event, request, resource, response, body)
         found = _write(reference, request, resource, response, content, body, status.code)
-        if event.request_object and verb != "delete" and reference.subresource in COMPARED_SUBRESOURCES:
-            _compare(event, found[0], request.subresource, response, content)
+        if body.sent is not None and reference.subresource in COMPARED_SUBRESOURCES:
+            _compare(event, found[0], body, response)
         if content and content != b"null":
             self._audited.with_bodies.add(resource)
         else:
@@ -307,6 +308,8 @@ def _sighting(source: str, change: int, request: Request, resource: str, respons
     name = f"{metadata.namespace}/{metadata.name}"
     form = facts.PARTIAL if kind == "PartialObjectMetadata" else response.api_version
     sighting = Sighting(request.at, request.place, source, change, resource, name, metadata.uid, content, form, request)
+    if metadata.generation:
+        sighting.spec = crc32(response.spec)
     if kind == "Scale":
         sighting.content, sighting.loss = b"", ()
     return sighting
@@ -424,16 +427,19 @@ def _write(
     return (sighting,) if verb == "create" else _with_requested(sighting, reference)
 
 
-def _compare(event: AuditEvent, fact: Fact, subresource: str, response: Document, content: bytes) -> None:
+def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> None:
     """Note what a response lacks of the body of its write. Without a response, keep the body for the history to tell."""
-    sent, annotations = bytes(event.request_object), bytes(event.annotations)
-    if type(fact) is Sighting:
+    if type(fact) is Sighting and fact.request and response.kind != "Table":
+        if fact.request.subresource == "status" and event.verb == "patch":
+            fact.loss = ()
+            fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
+            return
         # A PartialObjectMetadata lacks even the fields that its resource always stores.
         resource = "" if fact.form == facts.PARTIAL else fact.resource
-        loss = response.kind != "Table" and find_loss(sent, content, resource, subresource, annotations)
+        loss = find_loss(body, response, resource, fact.request, event.annotations)
         fact.loss = loss.texts if loss else ()
-    elif type(fact) is Outcome and not content and not is_mutated(annotations):
-        fact.sent = sent
+    elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
+        fact.sent = bytes(event.request_object)
 
 
 def _change_by_deletion(response: Document) -> int:

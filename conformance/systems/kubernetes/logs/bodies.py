@@ -7,7 +7,7 @@ from typing import Any
 import msgspec
 from msgspec import Raw, Struct
 
-from kubeproof.conformance.systems.kubernetes.logs.objects import Fields
+from kubeproof.conformance.systems.kubernetes.logs.objects import Fields, Parts
 
 NO_BODY = Raw(b"")
 
@@ -21,6 +21,7 @@ class Body(Struct, gc=False):
     dry_run: bool = False
     propagation: str | None = None
     is_eviction: bool = False
+    sent: Sent | list[Operation] | None = None
 
 
 class _Preconditions(Fields, frozen=True):
@@ -28,8 +29,18 @@ class _Preconditions(Fields, frozen=True):
     resource_version: str | None = None
 
 
-class _Object(Fields, frozen=True):
-    metadata: _Preconditions | None = None
+class _SentMetadata(_Preconditions, frozen=True):
+    labels: Raw = NO_BODY
+    annotations: Raw = NO_BODY
+    owner_references: Raw = NO_BODY
+    finalizers: Raw = NO_BODY
+
+
+class Sent(Parts, frozen=True):
+    """An object, or a patch in its shape. Only a whole object or an applied one has a `kind`."""
+
+    kind: Raw = NO_BODY
+    metadata: _SentMetadata | None = None
 
 
 class _Target(Fields, frozen=True):
@@ -43,20 +54,22 @@ class _DeleteOptions(Fields, frozen=True):
     orphan_dependents: bool | None = None
 
 
-class _Created(_Object, frozen=True):
+class _Created(Fields, frozen=True):
     """Custom resources may have any value under the names of a Binding's and an Eviction's fields."""
 
     kind: str = ""
+    metadata: _Preconditions | None = None
     target: Raw = NO_BODY
     delete_options: Raw = NO_BODY
 
 
-class _Operation(Fields, frozen=True):
+class Operation(Fields, frozen=True):
     """A step of a JSON patch."""
 
     op: str = ""
     path: str = ""
     value: Any = None
+    from_: str = msgspec.field(default="", name="from")
 
 
 class _NamespaceSpec(Fields, frozen=True):
@@ -67,7 +80,7 @@ class _Namespace(Fields, frozen=True):
     spec: _NamespaceSpec = _NamespaceSpec()
 
 
-_changed = msgspec.json.Decoder(_Object | list[_Operation] | None).decode
+_changed = msgspec.json.Decoder(Sent | list[Operation] | None).decode
 _created = msgspec.json.Decoder(_Created | None).decode
 _deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
 _preconditions = msgspec.json.Decoder(_Preconditions | None).decode
@@ -94,10 +107,10 @@ def body_of(raw: Raw, verb: str) -> Body:
     sent = _changed(raw)
     if isinstance(sent, list):
         values = {each.path: each.value for each in sent if each.op in ("test", "replace", "add") and isinstance(each.value, str)}
-        return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""))
+        return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""), sent=sent)
     if sent is None or sent.metadata is None:
-        return NOTHING_SENT
-    return Body(sent.metadata.resource_version or "", sent.metadata.uid or "")
+        return Body(sent=sent)
+    return Body(sent.metadata.resource_version or "", sent.metadata.uid or "", sent=sent)
 
 
 def _creation(raw: Raw) -> Body:

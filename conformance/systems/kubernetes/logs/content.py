@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -12,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
 
 SHOWN = 60
 """The number of characters of a value that a message repeats."""
+_KIND = re.compile(rb'\{"kind":"[^"]*","apiVersion":"[^"]*",')
 _EMPTY: tuple[Any, ...] = (None, {}, [])
 """Encoders differ in whether they write these."""
 
@@ -38,6 +40,8 @@ class Difference(NamedTuple):
 
 def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
     """The fields in which two sightings of a version differ."""
+    if (kind := _KIND.match(first)) and first[kind.end() :] == second[1:]:  # an item of a list only lacks its kind
+        return
     one, other = _comparable(first), _comparable(second)
     if first_form != second_form and REDUCED in (first_form, second_form):
         one, other = reduced(one), reduced(other)

@@ -9,16 +9,26 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from fractions import Fraction
+from functools import partial
+from operator import attrgetter
 from typing import Any
 
 import msgspec
 from msgspec import Raw
 
+from kubeproof.conformance.systems.kubernetes.logs.bodies import NO_BODY, Body, Operation, Sent, body_of
 from kubeproof.conformance.systems.kubernetes.logs.clocks import seconds_between
 from kubeproof.conformance.systems.kubernetes.logs.content import Difference, Path
+from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.objects import Document, decode_document
 from kubeproof.conformance.systems.kubernetes.objects.fields import amount
 
-_METADATA = ("labels", "annotations", "finalizers", "ownerReferences")
+Readers = dict[Path, Callable[[Any], Any]]
+_STATUS: Readers = {("status",): attrgetter("status")}
+"""Only the subresource writes the status, and it writes nothing else."""
+_PARTS: Readers = {(name,): attrgetter(name) for name in ("spec", "data", "rules", "subjects", "endpoints")}
+_ALL: Readers = _PARTS | {("metadata", name): attrgetter(f"metadata.{name}") for name in ("labels", "annotations", "finalizers")}
+_ALL["metadata", "ownerReferences"] = attrgetter("metadata.owner_references")
 _TEMPLATE = ("spec.template.metadata.labels", "spec.template.metadata.annotations")
 _STORED = {
     "configmaps": ("data",),
@@ -28,44 +38,46 @@ _STORED = {
     **dict.fromkeys(("cronjobs", "jobs"), ("spec.suspend",)),
 }
 _SET_BY_SERVERS = re.compile(
-    r"\$.*|autoscaling\.alpha\..*|deprecated\.daemonset\..*|kubernetes\.io/metadata\.name|imagePullPolicy|serviceAccount|subsets"
+    r"\$.*|autoscaling\.alpha\..*|deprecated\.daemonset\..*|kubernetes\.io/metadata\.name|imagePullPolicy|serviceAccount"
     r"|terminationGracePeriodSeconds|tolerations|qosClass|podIPs?|clusterIPs?|ipFamil.*|lastPhaseTransitionTime"
 )
 """The directives of strategic merge patches, and the fields that kube-apiserver or its admission plugins may overwrite."""
 _REWRITTEN = frozenset({"certificatesigningrequests", "namespaces", "secrets"})
 """Servers overwrite more of these than their metadata."""
 _MUTATED = re.compile(rb'mutation\.webhook\.admission\.k8s\.io/(\w+)": ?"(?:[^"\\]|\\.)*mutated\\": ?true')
-_fields = msgspec.json.Decoder(dict[str, Raw] | list[dict[str, Any]] | None).decode
+Counts = Callable[[Difference], bool]
 
 
-def find_loss(sent: bytes, content: bytes, resource: str, subresource: str, annotations: bytes = b"") -> Difference | None:
+def find_loss(body: Body, response: Document, resource: str, request: Request, annotations: Raw = NO_BODY) -> Difference | None:
     """The first field that an accepted write has sent, that its object does not have, and that no webhook has changed."""
-    parts = list(_parts(sent, content, subresource))
-    if not parts:
-        return None
-    mutated = list(_mutated_paths(annotations))
-
-    def counts(loss: Difference) -> bool:
-        if any(_overlap(loss.path, path) for path in mutated) or (resource in _REWRITTEN and loss.path[0] != "metadata"):
-            return False
-        if loss.first is None and (isinstance(loss.second, dict) or b'"kind"' in sent):
-            return False  # an emptied map may get defaults, and a null in an applied object leaves the values of other owners
-        is_defaulted = loss.first in (None, "") or (repr(loss.first) == "0" and loss.path[-1] != "replicas")
-        return is_stored(resource, loss) or not (loss.second is None or is_defaulted)
-
-    stored = msgspec.json.decode(content)
-    return next((loss for part in parts for loss in _losses((), part, stored, counts)), None)
+    for part in _differing_parts(body, response, request):
+        is_applied = request.verb != "update" and isinstance(body.sent, Sent) and bool(body.sent.kind)
+        if loss := _first_loss(*part, partial(_counts, resource, is_applied, annotations)):
+            return loss
+    return None
 
 
-def has_effect_of(content: bytes, sent: bytes, subresource: str) -> bool:
+def _counts(resource: str, is_applied: bool, annotations: Raw, loss: Difference) -> bool:
+    """Whether neither a default, nor pruning, nor admission explains a loss."""
+    if loss.first is None and (isinstance(loss.second, dict) or is_applied):
+        return False  # an emptied map may get defaults, and a null in an applied object leaves the values of other owners
+    is_defaulted = loss.first in (None, "") or (repr(loss.first) == "0" and loss.path[-1] != "replicas")
+    if (loss.second is None or is_defaulted) and not is_stored(resource, loss):
+        return False
+    if resource in _REWRITTEN and loss.path[0] != "metadata":
+        return False
+    return not any(_overlap(loss.path, path) for path in _mutated_paths(bytes(annotations)))
+
+
+def has_effect_of(content: bytes, outcome: Outcome) -> bool:
     """Whether an object has every field that a write has sent."""
-    stored = msgspec.json.decode(content)
-    return not any(any(_losses((), part, stored, bool)) for part in _parts(sent, content, subresource))
+    parts = _differing_parts(body_of(Raw(outcome.sent), "update"), decode_document(content), outcome.request)
+    return not any(_first_loss(*part, bool) for part in parts)
 
 
 def is_mutated(annotations: bytes) -> bool:
     """Whether the annotations of an audit event say that a webhook has changed the object."""
-    return bool(_MUTATED.search(annotations))
+    return b"mutated" in annotations and bool(_MUTATED.search(annotations))
 
 
 def is_stored(resource: str, difference: Difference) -> bool:
@@ -73,49 +85,43 @@ def is_stored(resource: str, difference: Difference) -> bool:
     return difference.field.startswith(("metadata.", *_STORED.get(resource, ())))
 
 
-def _parts(sent: bytes, content: bytes, subresource: str) -> Iterator[Any]:
-    """A body as merge patches. Most parts return byte for byte, which is much faster to find than to decode them."""
-    try:
-        body = _fields(sent) or {}
-        if isinstance(body, list):
-            yield from _operations(body, subresource)
-            return
-        for name, raw in body.items():
-            if name == "metadata" and not subresource and isinstance(metadata := _fields(raw), dict):
-                for key in _METADATA:
-                    if key in metadata and content.find(b'"%b":%b' % (key.encode(), metadata[key])) < 0:
-                        yield {name: {key: msgspec.json.decode(metadata[key])}}
-            elif _is_written(name, subresource) and content.find(b'"%b":%b' % (name.encode(), raw)) < 0:
-                yield {name: msgspec.json.decode(raw)}
-    except msgspec.ValidationError:  # a rejected write may have any body
-        return
+def _differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
+    """The parts that a write has sent, as merge patches, each with its path and its value in the object."""
+    sent, is_status = body.sent, request.subresource == "status"
+    if not isinstance(sent, Sent):
+        return list(_operations(sent or [], response, _STATUS if is_status else _ALL))
+    found = []
+    readers = _STATUS if is_status else _PARTS if sent.metadata is None else _ALL
+    for path, read in readers.items():
+        if (raw := read(sent)) and raw != (stored := read(response)):
+            wanted, value = _decode(raw), _decode(stored)
+            if request.verb == "update" and path[-1] in ("labels", "data") and type(wanted) is type(value) is dict:
+                wanted = dict.fromkeys(value) | wanted  # an update clears what it omits
+            found.append((path, wanted, value))
+    return found
 
 
-def _is_written(name: str, subresource: str) -> bool:
-    """Only the subresource writes the status, and it writes nothing else."""
-    return name == "status" if subresource == "status" else name not in ("kind", "apiVersion", "metadata", "status")
+def _decode(part: Raw | tuple[str, ...] | None) -> Any:
+    if not part:
+        return None
+    return list(part) if isinstance(part, tuple) else msgspec.json.decode(part)
 
 
-def _operations(operations: list[dict[str, Any]], subresource: str) -> Iterator[Any]:
+def _operations(operations: list[Operation], response: Document, parts: Readers) -> Iterator[tuple[Path, Any, Any]]:
     """The steps of a JSON patch that no later one overwrites."""
-    changes = [each for each in operations if each.get("op") != "test"]
+    changes = [each for each in operations if each.op != "test"]
     for number, operation in enumerate(changes, 1):
-        path, value = _path_of(operation.get("path")), operation.get("value")
-        later = [_path_of(each[key]) for each in changes[number:] for key in ("path", "from") if key in each]
-        if (
-            len(path) < 2
-            or operation.get("op") not in ("add", "replace", "remove")
-            or any(_overlap(path, each) for each in later)
-        ):
-            continue
-        if _is_written(str(path[0]), subresource) or (path[0] == "metadata" and path[1] in _METADATA and not subresource):
-            for key in reversed(path):
-                value = [value] if isinstance(key, int) else {key: value}
-            yield value
+        path, wanted = _path_of(operation.path), operation.value
+        part = path[: 2 if path[:1] == ("metadata",) else 1]
+        later = [_path_of(pointer) for each in changes[number:] for pointer in (each.path, each.from_) if pointer]
+        if part in parts and not operation.from_ and not any(_overlap(path, each) for each in later):
+            for key in reversed(path[len(part) :]):
+                wanted = [wanted] if isinstance(key, int) else {key: wanted}
+            yield part, wanted, _decode(parts[part](response))
 
 
-def _path_of(pointer: object) -> Path:
-    keys = [key.replace("~1", "/").replace("~0", "~") for key in str(pointer).split("/")[1:]]
+def _path_of(pointer: str) -> Path:
+    keys = [key.replace("~1", "/").replace("~0", "~") for key in pointer.split("/")[1:]]
     return tuple(0 if key.isdecimal() or key == "-" else key for key in keys)
 
 
@@ -131,39 +137,50 @@ def _mutated_paths(annotations: bytes) -> Iterator[Path]:
         yield from map(_path_of, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
 
 
-def _losses(path: Path, wanted: Any, value: Any, counts: Callable[[Difference], bool]) -> Iterator[Difference]:
-    if wanted == value:
-        return
+def _first_loss(path: Path, wanted: Any, value: Any, counts: Counts) -> Difference | None:
     if isinstance(wanted, dict):
+        if not isinstance(value, dict | None):
+            return None
         for key, part in wanted.items():
-            if isinstance(value, dict | None) and not _SET_BY_SERVERS.fullmatch(key):
-                yield from _losses((*path, key), part, (value or {}).get(key), counts)
-    elif isinstance(wanted, list):
-        if isinstance(value, list | None) and not all(_has_item(path, each, value or [], counts) for each in _distinct(wanted)):
-            yield from filter(counts, [Difference(path, wanted, value)])
-    elif (wanted or value) and counts(loss := Difference(path, wanted, value)) and not _is_normalised(wanted, value):
-        yield loss
+            stored = value.get(key) if value else None
+            if part == stored or _SET_BY_SERVERS.fullmatch(key):
+                continue
+            if loss := _first_loss((*path, key), part, stored, counts):
+                return loss
+        return None
+    if isinstance(wanted, list):
+        is_lost = isinstance(value, list | None) and not all(_has_item(path, each, value or [], counts) for each in wanted)
+        is_lost = is_lost and not _repeats_key(wanted)
+    else:
+        is_lost = wanted != value and bool(wanted or value) and not _is_normalised(wanted, value)
+    return loss if is_lost and counts(loss := Difference(path, wanted, value)) else None
 
 
-def _distinct(items: list[Any]) -> list[Any]:
+def _repeats_key(items: list[Any]) -> bool:
     """A strategic merge patch keeps only one of the items that have the same key, such as a port with two protocols."""
-    keys = [
-        repr(each.get("containerPort") or each.get("port") or each.get("name") or each) for each in items if type(each) is dict
-    ]
-    return [each for each in items if each is not None] if len(set(keys)) == len(keys) else []
+    keys = [each.get("containerPort") or each.get("port") or each.get("name") or each for each in items if type(each) is dict]
+    return any(keys.count(key) > 1 for key in keys)
 
 
-def _has_item(path: Path, wanted: Any, items: list[Any], counts: Callable[[Difference], bool]) -> bool:
-    directive = wanted.get("$patch") if isinstance(wanted, dict) else None
-    is_present = any(not any(_losses((*path, 0), wanted, item, counts)) for item in items)
-    return not is_present if directive == "delete" else is_present or directive is not None
+def _has_item(path: Path, wanted: Any, items: list[Any], counts: Counts) -> bool:
+    if wanted is None or wanted in items:
+        return True
+    if not isinstance(wanted, dict):
+        return any(_first_loss(path, wanted, item, counts) is None for item in items)
+    for item in items:  # most items have only gained fields, which is fast to find
+        if type(item) is dict and wanted.items() <= item.items():
+            return True
+    is_present = any(_first_loss((*path, 0), wanted, item, counts) is None for item in items)
+    return not is_present if wanted.get("$patch") == "delete" else is_present or "$patch" in wanted
 
 
 def _is_normalised(wanted: Any, value: Any) -> bool:
     """Servers write times in UTC and whole seconds, and quantities in a canonical form, rounded up to thousandths."""
+    if not isinstance(value, str) or wanted is None or value[:1].isalpha():
+        return False
     if (seconds := seconds_between(wanted, value)) is not None:
         return abs(seconds) < 1
     try:
-        return isinstance(value, str) and 0 <= amount(value) - amount(wanted) < Fraction(1, 1000)
+        return 0 <= amount(value) - amount(wanted) < Fraction(1, 1000)
     except msgspec.ValidationError:
         return False

@@ -70,8 +70,12 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     until: int = 0
     stream: int = NO_STREAM
     leg: int | None = None
+    spec: int | None = None
+    """A checksum of its spec, if it has a generation. It spares most comparisons of two versions."""
     loss: tuple[str, ...] | None = None
     """A field that its write has sent, with that value and the one in the response. Empty if there is none; None if unknown."""
+    sent: bytes = b""
+    """The body of a patch of the status, which is not compared yet."""
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):

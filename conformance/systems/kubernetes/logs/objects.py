@@ -97,6 +97,9 @@ class DocumentMetadata(Metadata, frozen=True):
     resource_version: str = ""
     continue_: str = msgspec.field(default="", name="continue")
     remaining_item_count: int | None = None
+    labels: Raw = Raw(b"")
+    annotations: Raw = Raw(b"")
+    owner_references: Raw = Raw(b"")
 
 
 class Object(Fields, frozen=True):
@@ -105,7 +108,18 @@ class Object(Fields, frozen=True):
     metadata: Metadata = Metadata()
 
 
-class Document(Fields, frozen=True):
+class Parts(Fields, frozen=True):
+    """The parts of an object in which a write is compared with its effect. Most return byte for byte, and stay undecoded."""
+
+    spec: Raw = Raw(b"")
+    status: Raw = Raw(b"")
+    data: Raw = Raw(b"")
+    rules: Raw = Raw(b"")
+    subjects: Raw = Raw(b"")
+    endpoints: Raw = Raw(b"")
+
+
+class Document(Parts, frozen=True):
     """The body of a response or an event: an object, a list, a Table or a Status."""
 
     kind: str = ""

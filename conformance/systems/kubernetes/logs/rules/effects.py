@@ -6,12 +6,13 @@ import msgspec
 from msgspec import Raw
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.bodies import body_of
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
-from kubeproof.conformance.systems.kubernetes.logs.content import Difference, compare, differences
+from kubeproof.conformance.systems.kubernetes.logs.content import Difference, differences
 from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_stored
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Fields, Metadata
+from kubeproof.conformance.systems.kubernetes.logs.objects import Metadata, Pod, decode_document
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 EFFECT, GENERATION = "write_takes_effect", "generation_counts_changes"
@@ -19,13 +20,6 @@ POLICIES = "mutatingadmissionpolicies"
 WORKLOADS = frozenset({"deployments", "replicasets", "statefulsets", "replicationcontrollers"})
 COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}
 """Other built-in resources may keep whatever generation a client has sent."""
-
-
-class _Specified(Fields, frozen=True):
-    spec: Raw = Raw(b"null")
-
-
-_specified = msgspec.json.Decoder(_Specified).decode
 
 
 class Effects(Rule):
@@ -37,7 +31,7 @@ class Effects(Rule):
 
     def compared(self, sighting: Sighting, request: Request) -> None:
         self._has_compared = True
-        if sighting.loss or request.replicas is not None:
+        if sighting.loss or sighting.sent or request.replicas is not None:
             self._pending.append((sighting, request))
 
     def changed(self, version: Version, known: Version | None) -> None:
@@ -56,7 +50,7 @@ class Effects(Rule):
         versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
         if are_all and versions and all(each.exists and each.is_whole for each in versions):
             self.checked(EFFECT)
-            losses = [find_loss(outcome.sent, each.fullest.content, outcome.resource, request.subresource) for each in versions]
+            losses = [_find_loss(outcome.sent, each, request) for each in versions]
             if all(losses) and losses[-1] and self.clocks.confirms(window):
                 self._report(versions[-1], request, *losses[-1].texts)
 
@@ -66,10 +60,12 @@ class Effects(Rule):
 
     def _check_response(self, version: Version, known: Version | None, sighting: Sighting, request: Request) -> None:
         if sighting.loss:
-            # Servers complete and correct a status, so only a value that stays as it was proves a patch of it lost.
-            is_status = (request.verb, request.subresource) == ("patch", "status") and version.write is request
-            if not is_status or (known is not None and not _has_changed(known, version, sighting.loss[0])):
-                self._report(version, request, *sighting.loss)
+            self._report(version, request, *sighting.loss)
+        elif sighting.sent:
+            # Kubelets' patches of the status are many and large, so only those that may have changed nothing are compared.
+            is_same_size = known is not None and len(known.fullest.content) == len(version.fullest.content)
+            if (is_same_size or version.write is not request) and (loss := _find_loss(sighting.sent, version, request)):
+                self._report(version, request, *loss.texts)
         elif version.object is not None and version.life.resource in WORKLOADS:
             replicas = (msgspec.json.decode(version.fullest.content).get("spec") or {}).get("replicas")
             if replicas not in (None, request.replicas):
@@ -108,18 +104,20 @@ class Effects(Rule):
         )
 
 
-def _has_changed(old: Version, new: Version, field: str) -> bool:
-    changes = compare(old.fullest.content, old.fullest.form, new.fullest.content, new.fullest.form)
-    return any(each.field.startswith(field) for each in changes)
+def _find_loss(sent: bytes, version: Version, request: Request) -> Difference | None:
+    return find_loss(body_of(Raw(sent), "update"), decode_document(version.fullest.content), version.life.resource, request)
 
 
 def _find_change(old: Version, new: Version) -> Difference | None:
-    """A change of the spec. A field that comes or goes may be a new default, pruned, or the node of a binding."""
-    spec = _specified(new.fullest.content).spec
-    if old.fullest.content.find(b'"spec":%b' % spec) >= 0:
+    """A change of the spec. A field that comes or goes may be a new default, or pruned."""
+    if old.fullest.spec == new.fullest.spec is not None:
         return None
-    specs = map(msgspec.json.decode, (_specified(old.fullest.content).spec, spec))
-    for change in differences(("spec",), *specs):
+    if type(old.object) is Pod and type(new.object) is Pod and old.object.spec.node_name != new.object.spec.node_name:
+        return None  # a binding
+    one, other = (msgspec.json.decode(decode_document(each.fullest.content).spec or b"null") for each in (old, new))
+    if isinstance(one, dict) and isinstance(other, dict):
+        one, other = ({key: own[key] for key in own if one.get(key) != other.get(key)} for own in (one, other))
+    for change in differences(("spec",), one, other):
         if (change.first not in (None, "") and change.second is not None) or is_stored(new.life.resource, change):
             return change
     return None

@@ -173,11 +173,11 @@ def _is_effect_of(outcome: Outcome, version: Version) -> bool:
         return is_marked or version.change == facts.DELETED
     if request.verb == "create":
         return version.change == facts.ADDED and (
-            new is None or not outcome.sent or has_effect_of(version.fullest.content, outcome.sent, "")
+            new is None or not outcome.sent or has_effect_of(version.fullest.content, outcome)
         )
     if before is None or old is None or new is None or not outcome.sent or not version.exists:
         return False
     if before.fullest.form == facts.REDUCED != version.fullest.form:  # the earlier version may have had it, too
         return False
-    had, has = (has_effect_of(each.fullest.content, outcome.sent, outcome.subresource) for each in (before, version))
+    had, has = (has_effect_of(each.fullest.content, outcome) for each in (before, version))
     return has and not had

@@ -80,6 +80,15 @@ def test_a_patch_of_the_status(body, property_):
     assert violated(patched(body, "status"), AUDIT) == property_
 
 
+def test_a_patch_of_the_status_that_only_raises_the_version():
+    logs = with_pods("n/a", status={"phase": "Pending"})
+    logs.write("admin", "pods", "n/a", verb="patch", spec={}, status={"phase": "Pending"})
+    logs.audit[-1]["objectRef"]["subresource"] = "status"
+    assert violated(logs) is None
+    logs.audit[-1]["requestObject"] = {"status": {"phase": "Running"}}
+    assert violated(logs) == EFFECT
+
+
 @pytest.mark.parametrize(
     ("is_mutated", "path", "property_"),
     [(False, None, EFFECT), (True, None, None), (True, "/spec/replicas", None), (True, "/metadata/labels/x", EFFECT)],
@@ -88,6 +97,13 @@ def test_a_webhook_explains_what_it_has_changed(is_mutated, path, property_):
     logs = patched({"spec": {"replicas": 9}})
     notes = {"mutation": {"webhook": "w", "mutated": is_mutated}} | ({"patch": {"patch": [step("add", path, 2)]}} if path else {})
     logs.audit[-1]["annotations"] = {f"{key}.webhook.admission.k8s.io/round_0_index_0": json.dumps(notes[key]) for key in notes}
+    assert violated(logs, AUDIT) == property_
+
+
+@pytest.mark.parametrize(("verb", "property_"), [("update", EFFECT), ("patch", None)])
+def test_only_an_update_clears_the_labels_that_it_omits(verb, property_):
+    logs = patched({"kind": "Deployment", "metadata": {"labels": {}}})
+    logs.audit[-1]["verb"] = verb
     assert violated(logs, AUDIT) == property_
 
 
