@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, name, taints, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, chain_of
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 
 if TYPE_CHECKING:
     from kubeproof.impl.client.view import View
@@ -139,16 +139,19 @@ class History:
         values = [version.write.new for version in self._cached(self.store.latest[kind][key])]
         return [value for value in reversed(values) if value and uid(value) == its_uid]
 
-    def reconciled(self, kind: str, its_uid: str) -> list[Object]:
-        """Return the versions of a workload on which its controller may act, or none if these may be forgotten.
+    def is_of_slow_pass(self, write: Write) -> bool:
+        """Whether the controller of a workload may have based the latest write on a state that is forgotten.
 
-        A pass that creates or deletes hundreds of pods outlasts any lag. It ends with a write of observedGeneration.
+        A pass that creates or deletes hundreds of pods outlasts any lag. Its last write is that of observedGeneration.
         """
-        if len(self._versions) < self.count:
-            generation = at(self.oldest.with_uid(kind, its_uid), "metadata", "generation") or 0
-            if (at(self.before.with_uid(kind, its_uid), "status", "observedGeneration") or 0) < generation:
-                return []
-        return self.versions(kind, its_uid)
+        kind = WORKLOADS.get(write.actor)
+        if kind is None or len(self._versions) == self.count:
+            return False
+        owner = uid(write.value) if write.kind == kind else controller(write.value)
+        if (kind, owner) not in self.store.keys:
+            return False
+        generation = at(self.oldest.with_uid(kind, owner), "metadata", "generation") or 0
+        return (at(self.before.with_uid(kind, owner), "status", "observedGeneration") or 0) < generation
 
     def count_dependents(self, kind: str, owner: str) -> int:
         """Return an upper bound for the number of an owner's dependents in any state, without reading them."""

@@ -12,6 +12,14 @@ CREATES, BINDS, UPDATES, DELETES, REMOVES = "creates", "binds", "updates", "dele
 """The changes of an object. Its deletion begins with DELETES, which may also end it. Otherwise REMOVES ends it."""
 SCHEDULER, KUBELET = "kube-scheduler", "kubelet"
 MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
+WORKLOADS = {
+    "replicaset-controller": "replicasets",
+    "replication-controller": "replicationcontrollers",
+    "deployment-controller": "deployments",
+    "statefulset-controller": "statefulsets",
+    "daemon-set-controller": "daemonsets",
+}
+"""The controllers that report an observedGeneration, and the kind that each reconciles."""
 CONTROLLER_ACCOUNTS = "system:serviceaccount:kube-system:"
 """With --use-service-account-credentials each controller writes as such a user, and the Lease is written by another."""
 NO_REQUEST = Request("", "")

@@ -43,7 +43,8 @@ class Checker:
 
     def check_write(self, write: Write, history: History) -> dict[str, Finding]:
         """Return what each rule about the latest write of a history finds."""
-        return {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
+        findings = {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
+        return {id_: found for id_, found in findings.items() if not (is_violated(found) and history.is_of_slow_pass(write))}
 
     def check_event(self, event: str, cause: object, history: History) -> dict[str, Finding]:
         """Return what each rule about another event finds, such as CONVERGED."""

@@ -119,7 +119,7 @@ def ordinals_start_in_order(write: Write, history: History) -> Finding:
         missing = sorted({*range(wanted.start, ordinal)} - available)
         return expect(not missing, "available predecessors", f"the unavailable ordinals {missing}", found)
 
-    return any_of(map(check, reversed(history.reconciled("statefulsets", owner))))
+    return any_of(map(check, reversed(history.versions("statefulsets", owner))))
 
 
 @on_ordinal(when=DELETES)
@@ -144,7 +144,7 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
         expected = "no higher surplus pod, and no unavailable one"
         return expect(not blocking or not _is_ordered(found), expected, f"the ordinals {sorted(blocking)}", found)
 
-    versions = reversed(history.reconciled("statefulsets", owner))
+    versions = reversed(history.versions("statefulsets", owner))
     return any_of(check(found, cache) for found in versions for cache in history.recent_controlled("pods", owner))
 
 
@@ -194,7 +194,7 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
 
     if pod["spec"].get("hostname") != name(pod):
         return Violation(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
-    versions = reversed(history.reconciled("statefulsets", controller(pod)))
+    versions = reversed(history.versions("statefulsets", controller(pod)))
     return any_of(check(found) for found in versions if _ordinal(pod) in _wanted(found))
 
 
@@ -205,7 +205,7 @@ def revisions_become_current_at_the_end(write: Write, history: History) -> Findi
     owner, (old, new) = uid(write.value), (at(value, "status", "currentRevision") for value in (write.old, write.new))
     if old == new or old not in map(name, history.objects.controlled(REVISIONS, owner)):
         return None
-    versions = history.reconciled("statefulsets", owner)[:-1]
+    versions = history.versions("statefulsets", owner)[:-1]
     if not versions or any(at(found, "status", "currentRevision") == new for found in versions):
         return None  # a status that is based on a stale version is written nevertheless
     done = max(
@@ -238,10 +238,10 @@ def claims_are_retained(write: Write, history: History) -> Finding:
 
     def check(owner: Object) -> Finding:
         if owner["kind"] != "Pod":
-            versions = history.reconciled("statefulsets", owner["uid"])
+            versions = history.versions("statefulsets", owner["uid"])
             return any_of(expect(_deletes_claims(it, "whenDeleted"), "whenDeleted: Delete", "Retain", it) for it in versions)
         pods = history.versions("pods", owner["uid"])
-        versions = [found for its in {*map(controller, pods)} for found in history.reconciled("statefulsets", its)]
+        versions = [found for its in {*map(controller, pods)} for found in history.versions("statefulsets", its)]
         may_own = any(_deletes_claims(found, "whenScaled") and _ordinal(pods[0]) not in _wanted(found) for found in versions)
         expected = "a pod as owner only if it is surplus, with whenScaled: Delete"
         return expect(may_own, expected, owner["name"], versions[-1]) if versions else None
@@ -379,7 +379,7 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
             target(pod) not in surging or len(surging) <= most, f"at most {most} nodes with two pods", len(surging), found
         )
 
-    versions = history.reconciled("daemonsets", owner)[::-1]
+    versions = history.versions("daemonsets", owner)[::-1]
     return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
 
 
@@ -406,7 +406,7 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
         most = pods_of(_rolling(found).get("maxUnavailable", 1), len(nodes), rounds_up=True)
         return expect(missing <= most, f"at most {most} nodes without an available pod", missing, found)
 
-    versions = history.reconciled("daemonsets", owner)[::-1]
+    versions = history.versions("daemonsets", owner)[::-1]
     return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
 
 
@@ -431,7 +431,7 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
         is_misplaced = not all(_may_stay(pod, found, state) for state in history.recent("nodes"))
         return expect(is_misplaced, f"its pod on {target(pod)} to stay", "a deletion", found)
 
-    return any_of(map(check, reversed(history.reconciled("daemonsets", owner))))
+    return any_of(map(check, reversed(history.versions("daemonsets", owner))))
 
 
 @converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#how-daemon-pods-are-scheduled")

@@ -69,7 +69,7 @@ def knows_additions(write: Write, history: History) -> bool:
 def replicas_not_exceeded(write: Write, history: History) -> Finding:
     """A ReplicaSet creates a pod only if it has fewer than its replicas. Otherwise surplus pods take capacity and quota."""
     owner = controller(write.value)
-    if not (versions := history.reconciled(SETS[write.actor], owner)):
+    if not (versions := history.versions(SETS[write.actor], owner)):
         return None
     most = max(0 if is_deleted(version) else size(version) for version in versions)
     if history.count_dependents("pods", owner) <= most:
@@ -86,7 +86,7 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
     if not (owner := controller(write.value)):
         is_stale = any(controller(state.with_uid("pods", uid(write.value))) for state in history.fresh("pods"))
         return None if is_stale else Violation("a pod that it controls", "an orphan")
-    if not (versions := history.reconciled(SETS[write.actor], owner)):
+    if not (versions := history.versions(SETS[write.actor], owner)):
         return None
     staying = len({*map(uid, staying_pods(write, history))})
     least = min(map(size, versions))
@@ -117,7 +117,7 @@ def available_pods_are_counted(write: Write, history: History) -> Finding:
     """A ReplicaSet reports a pod as available only if that has been ready for minReadySeconds. Otherwise a rollout deletes
     old pods before the new ones serve."""
     count, owner = reported(write.new), uid(write.value)
-    if count <= reported(write.old) or not (versions := history.reconciled(write.kind, owner)):
+    if count <= reported(write.old) or not (versions := history.versions(write.kind, owner)):
         return None
     version = min(versions, key=lambda version: version["spec"].get("minReadySeconds", 0))
     pods = history.controlled_versions("pods", owner)
@@ -175,7 +175,7 @@ def _pods(objects: Objects, replica_sets: list[Object]) -> list[Object]:
 
 def _deployments(write: Write, history: History) -> list[Object]:
     """Return the versions of a Deployment for which a ReplicaSet may have been resized, the latest first."""
-    versions = history.reconciled("deployments", controller(write.value))[::-1]
+    versions = history.versions("deployments", controller(write.value))[::-1]
     return [version for version in versions if size(version) == _noted(write.new, "desired-replicas")] or versions
 
 
@@ -264,7 +264,7 @@ def recreated_after_the_end(write: Write, history: History) -> Finding:
 def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
     """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says. Otherwise
     pods are lost, or a rollback is impossible."""
-    if not (versions := history.reconciled("deployments", controller(write.value))):
+    if not (versions := history.versions("deployments", controller(write.value))):
         return None
     known = {uid(pod) for pod in _pods(history.oldest, [write.value])}
     pods = sum(is_active(pod) and uid(pod) in known for pod in _pods(history.objects, [write.value]))

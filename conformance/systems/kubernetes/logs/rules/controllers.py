@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, DOCS, FORBIDDEN, RESPONSE, Rule
 
@@ -139,6 +139,7 @@ class Controllers(of_logs.Rule):
         self._store.consulted = tally.kinds
         try:
             finding = rule.holds(write, self._cluster)
+            is_slow = is_violated(finding) and self._cluster.is_of_slow_pass(write)
         except Unrecorded as missing:
             tally.skipped[f"the logs lack {missing}, or some writes of them"] += 1
             return
@@ -153,6 +154,8 @@ class Controllers(of_logs.Rule):
             return
         if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
             tally.skipped["no audit log tells who has written, and when"] += 1
+        elif is_slow:
+            tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
         elif len(tally.suspects) < SUSPECTED:
             first = self._store.revision or tally.first
             suspect = _Suspect(describe(finding, write), place, write._replace(revision=self._revision), first, self._age_s())
