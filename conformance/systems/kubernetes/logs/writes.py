@@ -150,9 +150,10 @@ class Writes:
         """A patch that changes nothing returns an old version, and a watch has no times. The next new version bounds both."""
         for waiting in reversed(self._waiting):
             if type(waiting) is _Waiting:
-                if waiting.time <= request.ended:
+                if waiting.request is not None and waiting.request.is_new:
                     return
-                waiting.time = request.began
+                if waiting.time > request.ended:
+                    waiting.time = request.began
 
     def _note_first_step(self, version: Version, request: facts.Request) -> None:
         for waiting in reversed(self._waiting):
