@@ -1,27 +1,19 @@
-"""Makes the writes that rules check of the versions and responses in logs.
-
-The response to a binding, an eviction or a deletion may have no version. Where a watch has that version, the response only names
-its actor. Elsewhere its effect is inferred, and its time places it among the versions. Responses arrive some seconds after the
-versions of their time, so versions wait for them.
-"""
+"""Makes the writes that rules check of the versions in logs, and infers those whose responses have no version."""
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from math import inf
 from typing import Any, TypedDict
 
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
+from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, History, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, KINDS, Pod
-from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
+from kubeproof.conformance.systems.kubernetes.logs.sequence import Sequencer
 from kubeproof.conformance.systems.kubernetes.objects import history as of_rules
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key
@@ -37,8 +29,6 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
 )
 from kubeproof.impl.apiserver.messages import Request
 
-RESPONSE_S = 1.0
-"""The response to a write usually comes within so long. The version of a slower one has no actor."""
 UNREAD = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
@@ -66,15 +56,6 @@ _decode = msgspec.json.Decoder(TypedDict("_Object", {**_fields, "metadata": _Met
 """Omits managedFields, which are half of an object."""
 
 
-@dataclass(slots=True)
-class _Waiting:
-    """A version with the request that has made it, at a time that is not later than that of the next versions."""
-
-    version: Version
-    request: facts.Request | None
-    time: float
-
-
 class Writes:
     """Adds writes to a history, and gives each to `check` with its line.
 
@@ -92,117 +73,40 @@ class Writes:
         assert isinstance(history.store, RecordedStore)
         self._logs, self._history, self._store, self._check, self._skip = logs, history, history.store, check, skip
         self.lacks_requests = False
-        self._waiting: deque[_Waiting | Callable[[], object]] = deque()
-        self._outcomes: deque[Outcome] = deque()
-        self._by_name: dict[tuple[str, str], list[Outcome]] = {}
+        self.sequencer = Sequencer(logs, self._add_version, self._infer)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
-        self._responded = 0.0
-        """The time until which all responses were taken."""
         self._has_begun = False
-        self._revision = 0
 
     def take_version(self, version: Version) -> None:
         """Take the next version of any object."""
-        request, clocks = version.write, self._logs.clocks
-        if request is not None and request.is_new:
-            self._limit_times(request)
-            self._flush(self._responded - RESPONSE_S)
-            self._responded = clocks.now - CLOCKS_DIFFER_S - clocks.shown_s
-        elif len(self._waiting) > REMEMBERED:
-            self._add_next()
-        if version.life.resource in UNREAD:
-            return
-        if request is not None and not request.sender:
-            request = None
-        if request and request.verb == "delete" and version.before and is_first_step_of_deletion(version.before):
-            self._note_first_step(version.before, request)
-        self._waiting.append(_Waiting(version, request, request.began if request else inf))
+        if version.write is not None and version.write.is_new:
+            self.sequencer.pass_write(version.write)
+        if version.life.resource not in UNREAD:
+            self.sequencer.take_version(version)
 
     def take_outcome(self, outcome: Outcome) -> None:
         """Take the next response without a version."""
-        if not outcome.request.sender or outcome.resource in UNREAD:
-            return
-        if outcome.result in _EFFECTS:
-            self._outcomes.append(outcome)
-            self._by_name.setdefault((outcome.resource, outcome.name), []).append(outcome)
-        elif outcome.result == facts.ACCEPTED and not self._logs.coverage.has_all(outcome.resource):
-            self._skip_request(outcome.resource, outcome.request)
-            self._store.doubt(outcome.resource, _key(outcome.name))
-
-    def later(self, call: Callable[[], object]) -> None:
-        """Call a function when the versions that were taken so far are added."""
-        self._waiting.append(call)
+        may_have_written = outcome.request.verb != "get" and outcome.result in (*facts.SUCCESSES, facts.UNKNOWN)
+        if may_have_written and outcome.request.sender and outcome.resource not in UNREAD:
+            self.sequencer.take_outcome(outcome)
 
     def take_absence(self, life: Life) -> None:
-        """An object is absent, although no log may have its deletion."""
-        if life.removal is None and life.resource not in UNREAD:
-            self.later(lambda: self._remove(life))
-
-    def end(self) -> None:
-        """Add the writes that still wait."""
-        self._flush(inf)
-        self._infer_until(inf)
-
-    # ---- the order of writes
-
-    def _limit_times(self, request: facts.Request) -> None:
-        """A patch that changes nothing returns an old version, and a watch has no times. The next new version bounds both."""
-        for waiting in reversed(self._waiting):
-            if type(waiting) is _Waiting:
-                if waiting.request is not None and waiting.request.is_new:
-                    return
-                if waiting.time > request.ended:
-                    waiting.time = request.began
-
-    def _note_first_step(self, version: Version, request: facts.Request) -> None:
-        for waiting in reversed(self._waiting):
-            if type(waiting) is _Waiting and waiting.version.at <= version.at:
-                if waiting.version is version:
-                    waiting.request = request
-                return
-
-    def _flush(self, time: float) -> None:
-        waiting = self._waiting
-        while waiting and (type(waiting[0]) is not _Waiting or waiting[0].time <= time):
-            self._add_next()
-
-    def _add_next(self) -> None:
-        waiting = self._waiting.popleft()
-        if type(waiting) is not _Waiting:
-            waiting()
-            return
-        version, time = waiting.version, waiting.time
-        self._revision = version.at
-        if waiting.request is None:
-            outcomes = self._by_name.get((version.life.resource, version.life.name), ())
-            time = min([time, *[outcome.request.began for outcome in outcomes if outcome.ended >= self._history.now]])
-        if time < inf:
-            self._infer_until(time)
-            self._history.now = max(self._history.now, time)
-        self._add_version(version, waiting.request)
-
-    def _infer_until(self, time: float) -> None:
-        """Others may react to a write before its response is logged, so it counts from the start of its request."""
-        due = [outcome for outcome in self._outcomes if outcome.request.began < time]
-        for outcome in sorted(due, key=lambda outcome: outcome.request.began):
-            is_watched = self._logs.coverage.covers(outcome.resource, outcome.name, self._revision - 1, self._revision + 1)
-            if not is_watched:
-                self._history.now = max(self._history.now, outcome.request.began)
-                self._infer(outcome)
-            elif outcome.ended > time - CLOCKS_DIFFER_S:
-                continue  # its version may still come
-            self._outcomes.remove(outcome)
-            same = self._by_name[outcome.resource, outcome.name]
-            same.remove(outcome)
-            if not same:
-                del self._by_name[outcome.resource, outcome.name]
-
-    # ---- writes
+        """An object may be absent, although no log has its deletion."""
+        if life.absence is not None and life.removal is None and life.resource not in UNREAD:
+            self.sequencer.later(lambda: self._remove(life))
 
     def _infer(self, outcome: Outcome) -> None:
-        old = self._latest(outcome.resource, _key(outcome.name))
-        if old is None:
+        key = _key(outcome.name)
+        old = self._latest(outcome.resource, key)
+        self._history.now = self.sequencer.now
+        if outcome.result == facts.ACCEPTED:  # the audit policy omits its bodies
+            self._skip_request(outcome.resource, outcome.request)
+            self._store.doubt(outcome.resource, key)
+        elif outcome.result == facts.UNKNOWN:
+            if old is not None:
+                self._store.doubt(outcome.resource, key)
+        elif old is None:
             self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
         elif outcome.uid in ("", uid(old)) and (new := _with_effect(old, outcome)) is not old:
             self._inferred[uid(old)] = outcome
@@ -210,6 +114,7 @@ class Writes:
 
     def _add_version(self, version: Version, request: facts.Request | None) -> None:
         kind, key = version.life.resource, _key(version.life.name)
+        self._history.now = self.sequencer.now
         old, is_watched = self._latest(kind, key), bool(version.streams)
         if old is not None and version.life.uid not in ("", uid(old)):
             old = self._remove_unseen(kind, key, old, is_watched)
@@ -222,30 +127,33 @@ class Writes:
         elif old is None and version.change != facts.ADDED:
             self._add_first(version, request, new)
         elif old is not None or new is not None:
-            if inferred and new and self._history.now <= inferred.ended + RESPONSE_S:
-                new = _with_effect(new, inferred) or new
+            if inferred and new and (later := _with_effect(new, inferred)) is not new:
+                new, self._inferred[uid(new)] = later or new, inferred  # this version has come first
             write = Write("", kind, old, new)
-            outcome = self._outcome_of(version, write)
+            outcome = self._outcome_of(version, request, write)
             if not is_watched and not outcome and not _is_explained(version, request, write, is_inferred=bool(inferred)):
                 self._note_gap(kind, key)
             if request or outcome or not inferred:
-                self._add(kind, old, new, outcome.request if outcome else request, version.place, version.at)
+                is_acknowledged = outcome is None or outcome.result != facts.UNKNOWN
+                self._add(kind, old, new, outcome.request if outcome else request, version.place, version.at, is_acknowledged)
             else:
                 self._history.add(write._replace(revision=version.at, time=self._history.now))
 
     def _add_without_content(self, version: Version, request: facts.Request | None, old: Object | None) -> None:
         """etcd's events and reduced objects only say that something has changed. A response may say what."""
         kind, key = version.life.resource, _key(version.life.name)
-        for outcome in self._by_name.get((kind, version.life.name), ()) if old and not request else ():
-            if old and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
+        outcomes = self.sequencer.find_outcomes(kind, version.life.name)
+        for outcome in [each for each in outcomes if each.result in _EFFECTS]:
+            if old and not request and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
                 return
         if old and request and request.verb == "delete":
             return  # the next version is its removal
         self._store.doubt(kind, key)
-        # etcd also has keys that are no objects, and a response without a body is counted when it is taken.
-        if request is not None or (version.streams and kind in KINDS and kind not in self._store.audited.without_bodies):
-            self._skip_request(kind, request)
+        if request is not None or outcomes:
+            self._skip_request(kind, request or outcomes[0].request)
+        elif version.streams and kind in KINDS:  # etcd also has keys that are no objects
+            self._skip_request(kind, None)
 
     def _add_first(self, version: Version, request: facts.Request | None, new: Object | None) -> None:
         """The object is older than the logs, or they lack its creation."""
@@ -253,22 +161,31 @@ class Writes:
         if request is not None or version.streams:
             self._skip_request(kind, request)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
-        if request is not None and should_be_known and not self._store.is_unknown(kind, key):
+        if request is not None and should_be_known:
             self._note_gap(kind, key)
         if new is not None:
             self._history.add(Write("", kind, None, new, revision=version.at, time=self._history.now))
         if request is not None or self._store.is_unknown(kind, key):
             self._store.doubt(kind, key, self._history.count)
 
-    def _outcome_of(self, version: Version, write: Write) -> Outcome | None:
-        outcomes = self._by_name.get((write.kind, version.life.name), ())
-        if version.write is not None and version.write.verb == "delete":
+    def _outcome_of(self, version: Version, request: facts.Request | None, write: Write) -> Outcome | None:
+        """Return the response without a version whose request has made a version. An eviction also adds a condition."""
+        outcomes = self.sequencer.find_outcomes(write.kind, version.life.name)
+        if not outcomes or (request is not None and request.verb == "delete"):
             return None
-        fitting = (each for each in outcomes if write.change in _EFFECTS[each.result] and each.uid in ("", version.life.uid))
-        return next(fitting, None)
+        own = [outcome for outcome in outcomes if outcome.uid in ("", version.life.uid)]
+        fitting = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
+        return next(iter(fitting or (own if request is None else ())), None)
 
     def _add(
-        self, kind: str, old: Object | None, new: Object | None, request: facts.Request | None, place: int, revision: int = 0
+        self,
+        kind: str,
+        old: Object | None,
+        new: Object | None,
+        request: facts.Request | None,
+        place: int,
+        revision: int = 0,
+        is_acknowledged: bool = True,
     ) -> None:
         actor, sent = "", NO_REQUEST
         metadata = (new or old or {})["metadata"]
@@ -276,9 +193,11 @@ class Writes:
             path = f"/{kind}/{metadata['name']}/{request.subresource}".removesuffix("/")
             actor, sent = request.sender, Request(METHODS.get(request.verb, ""), path)
             self._has_begun = True
-        write = Write(actor, kind, old, new, sent, revision, self._history.now, request is not None)
+        write = Write(actor, kind, old, new, sent, revision, self._history.now, request is not None and is_acknowledged)
         if not actor and write.change == BINDS and at(new, "spec", "schedulerName") == "default-scheduler":
             write = write._replace(actor=SCHEDULER)
+        elif not actor and new is None and self._has_begun and _goes_without_request(kind):
+            write = write._replace(actor="kube-apiserver")
         key = metadata.get("namespace", ""), metadata["name"]
         is_unknown = self._store.is_unknown(kind, key)
         self._history.add(write)
@@ -295,11 +214,11 @@ class Writes:
     def _remove(self, life: Life) -> None:
         key = _key(life.name)
         old = self._latest(life.resource, key)
-        if old is not None and uid(old) == life.uid and (life.resource, life.name) not in self._by_name:
+        if old is not None and uid(old) == life.uid and not self.sequencer.find_outcomes(life.resource, life.name):
             self._remove_unseen(life.resource, key, old, is_watched=False)
 
     def _remove_unseen(self, kind: str, key: Key, old: Object, is_watched: bool) -> None:
-        if not is_deleted(old) and not is_watched and kind != "endpoints":  # an API server deletes them with their Service
+        if not is_deleted(old) and not is_watched and not _goes_without_request(kind):
             self._note_gap(kind, key)
         self._inferred.pop(uid(old), None)
         self._history.add(Write("", kind, old, None, time=self._history.now))
@@ -311,7 +230,7 @@ class Writes:
             self._skip(kind, request.sender, _CHANGES.get(request.subresource or request.verb, (UPDATES,)))
 
     def _note_gap(self, kind: str, key: Key) -> None:
-        self.lacks_requests |= self._has_begun
+        self.lacks_requests |= self._has_begun and not self._store.is_unknown(kind, key)
         self._store.doubt(kind, key, self._history.count + 1)
 
     def _latest(self, kind: str, key: Key) -> Object | None:
@@ -322,6 +241,11 @@ class Writes:
 def _key(name: str) -> Key:
     namespace, _, own = name.partition("/")
     return namespace, own
+
+
+def _goes_without_request(kind: str) -> bool:
+    """Whether API servers delete such objects by themselves: with their Service, or their CustomResourceDefinition."""
+    return kind == "endpoints" or "." in kind
 
 
 def _content(version: Version, key: Key, old: Object | None, request: facts.Request | None) -> Object | None:
@@ -362,7 +286,7 @@ def _is_explained(version: Version, request: facts.Request | None, write: Write,
     """Whether a request alone can have made a version of the one before it."""
     old, new = write.old, write.new
     if request is None or old is None:
-        return request is not None or is_inferred
+        return request is not None or is_inferred or (new is None and _goes_without_request(write.kind))
     if request.verb == "update" and request.expected and not is_inferred:
         return old["metadata"].get("resourceVersion") == str(request.expected)
     if request.verb == "delete":

@@ -95,7 +95,7 @@ class Controllers(of_logs.Rule):
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if version.life.name in COMPONENT_LEASES and version.write is not None:
-            self._writes.later(partial(self._renewed.__setitem__, version.life.name, version.write.began))
+            self._writes.sequencer.later(partial(self._renewed.__setitem__, version.life.name, version.write.began))
         self._writes.take_version(version)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
@@ -103,13 +103,13 @@ class Controllers(of_logs.Rule):
 
     def listed(self, listing: Listing) -> None:
         if self.history.knows_all(listing.resource, listing.at, listing.at):
-            self._writes.later(partial(self._store.listed.add, listing.resource))
+            self._writes.sequencer.later(partial(self._store.listed.add, listing.resource))
 
     def retired(self, life: Life) -> None:
         self._writes.take_absence(life)
 
     def end(self) -> None:
-        self._writes.end()
+        self._writes.sequencer.end()
         for rule in self.rules:
             tally = self._tallies[rule.id]
             for suspect in tally.suspects:
