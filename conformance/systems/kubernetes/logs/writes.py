@@ -108,9 +108,10 @@ class Writes:
                 self._store.doubt(outcome.resource, key)
         elif old is None:
             self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
-        elif outcome.uid in ("", uid(old)) and (new := _with_effect(old, outcome)) is not old:
-            self._inferred[uid(old)] = outcome
-            self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
+        elif outcome.uid in ("", uid(old)):
+            self._inferred[uid(old)] = outcome  # even the eviction of a terminating pod adds a condition
+            if (new := _with_effect(old, outcome)) is not old:
+                self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
 
     def _add_version(self, version: Version, request: facts.Request | None) -> None:
         kind, key = version.life.resource, _key(version.life.name)
@@ -251,6 +252,11 @@ def _goes_without_request(kind: str) -> bool:
 def _content(version: Version, key: Key, old: Object | None, request: facts.Request | None) -> Object | None:
     """Return the whole object of a version, or None if the logs do not have it."""
     sighting = version.fullest
+    if sighting.form == facts.PARTIAL and sighting.content and old is not None and request is not None:
+        # The garbage collector and the namespace controller write and receive only metadata.
+        metadata = _decode(sighting.content).get("metadata", {})
+        has_same_spec = request.verb == "delete" or metadata.get("generation") == old["metadata"].get("generation")
+        return old | {"metadata": metadata} if has_same_spec and not request.subresource else None
     if not sighting.content or sighting.form in (facts.PARTIAL, facts.REDUCED):
         if old is None or request is None or request.replicas is None:
             return None
