@@ -19,12 +19,11 @@ from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Proposal, abstract
 from kubeproof.conformance.systems.kubernetes.refinement.store import api_of
 from kubeproof.conformance.systems.kubernetes.rules import placement
-from kubeproof.conformance.systems.kubernetes.scripted.objects import HOSTNAME
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.binding import Binding, Point
 from kubeproof.impl.scheduler.cache import CacheState

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, together
+from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, send, together
 from kubeproof.impl.client.requests import (
     NAMESPACES,
     NODES,
@@ -20,7 +20,6 @@ from kubeproof.impl.client.requests import (
     Resource,
 )
 
-HOSTNAME = "kubernetes.io/hostname"
 DRIVER = "disk.example.com"
 HOLD = {"finalizers": ["example.com/hold"]}
 """Metadata with a finalizer that no controller knows."""
@@ -44,6 +43,21 @@ def node(name: str, labels: Object | None = None, allocatable: Object | None = N
     }
     new = create(NODES, name, metadata={"labels": {HOSTNAME: name} | (labels or {})}, spec=spec, status=status)
     return together(new, patch(NODES, name, spec={"taints": spec.get("taints")}))
+
+
+def report_node(name: str, ready: str) -> Send:
+    """Return a report about the condition Ready of a node."""
+    return patch(NODES, name, status={"conditions": [{"type": "Ready", "status": ready}]})
+
+
+def taint(name: str, effect: str, *keys: str) -> Send:
+    """Return the change after which a node has exactly these taints."""
+    return patch(NODES, name, spec={"taints": [{"key": key, "effect": effect} for key in keys]})
+
+
+def select_nodes(key: str, *values: str) -> Object:
+    """Return a selector of the nodes whose label has one of these values."""
+    return {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "In", "values": [*values]}]}]}
 
 
 def container(image: str = "app", name: str = "app", **requests: str) -> Object:
@@ -79,6 +93,16 @@ def scale(resource: Resource, replicas: int) -> Send:
 def report(name: Name, ready: str = "True", phase: str = "Running") -> Send:
     """Return a kubelet's report about a pod."""
     return patch(PODS, name, status={"phase": phase, "conditions": [{"type": "Ready", "status": ready}]})
+
+
+def bind(name: str, node: str, query: str = "", **preconditions: Any) -> Send:
+    """Return the binding of a pod to a node."""
+    return send("POST", PODS, name, {"metadata": {"name": name} | preconditions, "target": {"name": node}}, f"/binding{query}")
+
+
+def evict(name: str, **options: Any) -> Send:
+    """Return the eviction of a pod."""
+    return send("POST", PODS, name, {"metadata": {"name": name}, "deleteOptions": options}, "/eviction")
 
 
 def remove(name: Name) -> Send:

@@ -10,7 +10,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     HOLD,
     LIMIT_RANGES,
     PRIORITY_CLASSES,
+    bind,
     container,
+    evict,
     metadata_of,
     namespace,
     pod,
@@ -67,27 +69,23 @@ def updates() -> Script:
 def subresources() -> Script:
     """Bindings, evictions, scaling, reports and graceful deletions meet each other, and the replacement of their pod."""
 
-    def bind(name: str, node: str) -> Send:
-        body = {"metadata": {"name": name} | named(PODS, name, "uid"), "target": {"name": node}}
-        return send("POST", PODS, name, body, "/binding")
+    def bind_same(name: str, node: str) -> Send:
+        return bind(name, node, **named(PODS, name, "uid"))
 
-    eviction = {"metadata": {"name": "one"}, "deleteOptions": {"preconditions": named(PODS, "one", "uid")}}
     setup = [ACCOUNT, *map(pod, ("one", "two", "three")), pod("gated", schedulingGates=[{"name": "wait"}])]
     setup += [pod("held", metadata=HOLD), workload(REPLICA_SETS)]
     actions = [
-        *(bind("one", "a"), racing(bind("one", "b"))),
-        *(bind("two", "a"), racing(remove("two"), pod("two"))),
-        *(bind("held", "a"), racing(delete(PODS, "held")), bind("gated", "a")),
-        *(delete(PODS, "three"), racing(bind("three", "a"))),
+        *(bind_same("one", "a"), racing(bind_same("one", "b"))),
+        *(bind_same("two", "a"), racing(remove("two"), pod("two"))),
+        *(bind_same("held", "a"), racing(delete(PODS, "held")), bind_same("gated", "a")),
+        *(delete(PODS, "three"), racing(bind_same("three", "a"))),
         *(report("one"), racing(label(PODS, "one", "first"))),
         patch(PODS, "one", spec={"nodeName": "c"}),
         patch(PODS, "one", spec={"activeDeadlineSeconds": 5}, status={"message": "only the status changes"}),
-        *(send("POST", PODS, "one", eviction, "/eviction"), racing(remove("one"), pod("one", nodeName="a"))),
-        *(
-            delete(PODS, "one"),
-            patch(PODS, "one", metadata={"deletionTimestamp": None}),
-            patch(PODS, "one", metadata=HOLD),
-        ),
+        *(evict("one", preconditions=named(PODS, "one", "uid")), racing(remove("one"), pod("one", nodeName="a"))),
+        delete(PODS, "one"),
+        patch(PODS, "one", metadata={"deletionTimestamp": None}),
+        patch(PODS, "one", metadata=HOLD),
         send("PATCH", REPLICA_SETS, "web", {"spec": {"replicas": 3}}, "/scale", "application/merge-patch+json"),
         racing(label(REPLICA_SETS, "web", "first")),
         *(remove("held"), patch(PODS, "held", metadata={"finalizers": None})),
@@ -106,12 +104,10 @@ def quotas() -> Script:
         *(_sized("two", "2"), racing(_sized("rival", "2"))),
         *(_sized("small", "100m"), racing(_sized("tiny", "100m"), _sized("last", "100m"))),
         *(create(CONFIG_MAPS, "one"), racing(create(CONFIG_MAPS, "two"))),
-        *(
-            report("small", "False", "Succeeded"),
-            _sized("three", "3"),
-            remove("two"),
-            Converge(OPTIONS.resource_quota_sync_period),
-        ),
+        report("small", "False", "Succeeded"),
+        _sized("three", "3"),
+        remove("two"),
+        Converge(OPTIONS.resource_quota_sync_period),
     ]
     rules = api.quotas_are_kept, api.quotas_show_the_usage
     return Script(rules, [ACCOUNT, quota], actions, [resource_quota(OPTIONS)])

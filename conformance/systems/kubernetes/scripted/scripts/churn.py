@@ -7,14 +7,13 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
 from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     DRIVER,
     HOLD,
-    HOSTNAME,
     PRIORITY_CLASSES,
     claim,
     container,
@@ -22,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     pod,
     remove,
     report,
+    select_nodes,
     uses,
     volume,
 )
@@ -37,17 +37,13 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import FILTERS, RULES, scheduling
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import FILTERS, REPELS_WEB, RULES, late_class, scheduling
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
-from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 
 APPS, ZONES, HOSTS = ("web", "db"), ("one", "two"), "abc"
 TAINT = {"key": "x", "effect": "NoSchedule"}
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
-
-
-def _in(key: str, *values: str) -> Object:
-    return {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "In", "values": values}]}]}
 
 
 def _bind(name: str, its_volume: str) -> Send:
@@ -70,7 +66,7 @@ def _demands(random: Random) -> list[Object]:
             for kind in ("podAffinity", "podAntiAffinity")
             for key in (ZONE, HOSTNAME)
         ),
-        {"affinity": {"nodeAffinity": {REQUIRED: _in(HOSTNAME, *random.sample(HOSTS, 2))}}},
+        {"affinity": {"nodeAffinity": {REQUIRED: select_nodes(HOSTNAME, *random.sample(HOSTS, 2))}}},
         *[{"topologySpreadConstraints": [spread]}] * 2,
         *({"nodeSelector": {ZONE: random.choice(ZONES)}}, {"tolerations": [TAINT]}, {"volumes": uses("single")}),
         {"containers": [container() | {"ports": [{"containerPort": 80, "hostPort": 80}]}]},
@@ -100,10 +96,8 @@ def _change_of_node(random: Random, name: str, present: set[str]) -> Send:
         present.remove(name)
         return delete(NODES, name)
     changes = (
-        *(
-            patch(NODES, name, metadata={"labels": zone}),
-            patch(NODES, name, status={"allocatable": {"cpu": random.choice("246")}}),
-        ),
+        patch(NODES, name, metadata={"labels": zone}),
+        patch(NODES, name, status={"allocatable": {"cpu": random.choice("246")}}),
         *(patch(NODES, name, spec={"taints": [TAINT]}), patch(NODES, name, spec={"unschedulable": True})),
         *[patch(NODES, name, spec={"taints": None, "unschedulable": None})] * 2,
     )
@@ -158,24 +152,18 @@ def _on(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
     return pod(name, containers=[container(cpu=cpu)], nodeSelector={HOSTNAME: host} if host else {}, volumes=uses(*claims))
 
 
-def _late_class(name: str, provisioner: str) -> Send:
-    return create(STORAGE_CLASSES, name, provisioner=provisioner, volumeBindingMode="WaitForFirstConsumer")
-
-
 def assumed_pods() -> Script:
     """Pods wait on their nodes for volumes, which the user binds late or never. Meanwhile they change, and rivals come."""
 
     def local(name: str, host: str, **spec: Any) -> Send:
-        made = volume(name, storageClassName="local", nodeAffinity={"required": _in(HOSTNAME, host)}, **spec)
+        made = volume(name, storageClassName="local", nodeAffinity={"required": select_nodes(HOSTNAME, host)}, **spec)
         return together(made, patch(PERSISTENT_VOLUMES, name, status={"phase": "Available"}))
 
     setup = [
-        *(
-            *map(node, HOSTS),
-            _late_class("local", "kubernetes.io/no-provisioner"),
-            _late_class("made", DRIVER),
-            local("disk", "a"),
-        ),
+        *map(node, HOSTS),
+        late_class("local"),
+        late_class("made", DRIVER),
+        local("disk", "a"),
         local("far", "nowhere", claimRef={"namespace": "default", "name": "far"}),
         *(claim(name, storageClassName="local") for name in ("first", "second", "far")),
         *(claim(name, storageClassName="made") for name in ("refused", "lost", "one", "two")),
@@ -225,7 +213,6 @@ def _urgent(name: str, **fields: Any) -> Send:
 
 def queued_pods() -> Script:
     """Pods are relabelled and deleted before their first attempt, and after a rejection. Then their node suits them."""
-    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "web"}}}]}}
     web, selector = {"labels": {"app": "web"}}, {ZONE: "one"}
     actions = [
         together(pod("new"), patch(PODS, "new", metadata=web), _urgent("brief"), remove("brief")),
@@ -235,7 +222,7 @@ def queued_pods() -> Script:
         patch(NODES, "a", metadata={"labels": selector}),
         _urgent("urgent"),
     ]
-    script = scheduling([*_full_node(), pod("wary", affinity=repels, nodeName="a")], *actions)
+    script = scheduling([*_full_node(), pod("wary", affinity=REPELS_WEB, nodeName="a")], *actions)
     rules = *FILTERS, placement.victims_make_way
     return script._replace(rules=[*map(_without_lag, rules)])
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, at
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE, at
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import cloud, placement
@@ -21,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.rules.volumes import (
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
-    HOSTNAME,
     claim,
     claim_spec,
     namespace,
@@ -29,6 +28,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     pod,
     remove,
     report,
+    report_node,
+    taint,
     uses,
     volume,
 )
@@ -46,6 +47,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     racing,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.restrictions import grow
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import CONTROLLERS
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES, STORAGE_CLASSES
@@ -73,10 +75,6 @@ def _cloud_refuses(*calls: str, slow_s: float = 0) -> Change:
 
 def _service(name: str, metadata: dict[str, Any] | None = None, **spec: Any) -> Send:
     return create(SERVICES, name, metadata=metadata or {}, spec={"type": "LoadBalancer", "ports": [{"port": 80}]} | spec)
-
-
-def _ready(name: str, status: str) -> Send:
-    return patch(NODES, name, status={"conditions": [{"type": "Ready", "status": status}]})
 
 
 def balancers() -> Script:
@@ -109,7 +107,7 @@ def instances() -> Script:
         new,
         *(node(name, providerID=f"demo://{name}") for name in names),
     )
-    fail = together(*(_ready(name, "Unknown") for name in ("new", *names[:3])))
+    fail = together(*(report_node(name, "Unknown") for name in ("new", *names[:3])))
     actions = fail, Wait(5), racing(delete(NODES, "gone"), node("gone", providerID="demo://gone")), Wait(5)
     rules = [cloud.nodes_with_instances_stay]
     return Script(rules, setup, actions, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5)])
@@ -128,15 +126,13 @@ def disks() -> Script:
         pod("old", nodeName="a", volumes=uses("data")),
     )
     actions = [
-        *(
-            pod("new", nodeName="b", volumes=uses("data")),
-            delete(PODS, "old"),
-            _ready("a", "Unknown"),
-            Converge(),
-            remove("old"),
-            Converge(2),
-        ),
-        *(_ready("a", "True"), Wait(1), Converge(2), pod("late", nodeName="a", volumes=uses("taken"))),
+        pod("new", nodeName="b", volumes=uses("data")),
+        delete(PODS, "old"),
+        report_node("a", "Unknown"),
+        Converge(),
+        remove("old"),
+        Converge(2),
+        *(report_node("a", "True"), Wait(1), Converge(2), pod("late", nodeName="a", volumes=uses("taken"))),
     ]
     rules = cloud.disks_have_one_node, cloud.disks_in_use_stay_attached
     return Script(rules, setup, actions, cloud_controllers=volumes.controllers, disturbed=("cloud", "volumeattachments"))
@@ -147,9 +143,6 @@ def provisioning() -> Script:
 
     def class_(name: str, driver: str = DRIVER, **fields: Any) -> Send:
         return create(STORAGE_CLASSES, name, provisioner=driver, allowVolumeExpansion=True, **fields)
-
-    def grow(name: str, size: str) -> Send:
-        return patch(PERSISTENT_VOLUME_CLAIMS, name, spec={"resources": {"requests": {"storage": size}}})
 
     def disk_of(name: str) -> Callable[[Objects], str]:
         return lambda objects: at(objects.get("persistentvolumeclaims", name), "spec", "volumeName") or "absent"
@@ -162,10 +155,8 @@ def provisioning() -> Script:
     setup = [
         *(ACCOUNT, node("a", {ZONE: "one"}), node("b", {ZONE: "two"}), class_("other", "example.com/disk")),
         *(class_("kept", reclaimPolicy="Retain", allowedTopologies=second), class_("brief")),
-        *(
-            volume("foreign", storageClassName="other", persistentVolumeReclaimPolicy="Delete"),
-            claim("foreign", storageClassName="other"),
-        ),
+        volume("foreign", storageClassName="other", persistentVolumeReclaimPolicy="Delete"),
+        claim("foreign", storageClassName="other"),
         patch(PERSISTENT_VOLUMES, "foreign", metadata={"annotations": {"pv.kubernetes.io/provisioned-by": "example.com/disk"}}),
     ]
     classes = {
@@ -184,10 +175,8 @@ def provisioning() -> Script:
             *(claim(name, "2Gi", storageClassName=its) for name, its in classes.items()),
             claim("shared", mode="ReadWriteMany", storageClassName="brief"),
         ),
-        *(
-            pod("db", nodeSelector={ZONE: "one"}, volumes=uses("late", "later")),
-            create(volumes.ATTACHMENTS, "attached", spec=attachment),
-        ),
+        pod("db", nodeSelector={ZONE: "one"}, volumes=uses("late", "later")),
+        create(volumes.ATTACHMENTS, "attached", spec=attachment),
         patch(PERSISTENT_VOLUMES, disk_of("kept"), spec={"capacity": {"storage": "9Gi"}}),
         together(grow("kept", "3Gi"), grow("brief", "3Gi"), grow("foreign", "3Gi")),
         *(Converge(), Fail("DELETE", "persistentvolumes")),
@@ -220,13 +209,11 @@ def refused_balancers() -> Script:
     actions = [
         *(Fail("PATCH", "services/status"), _service("gone"), Delay(["services"]), delete(SERVICES, "gone"), Fail(), Wait(6)),
         *(Converge(60), _cloud_refuses(slow_s=10), _service("brief"), delete(SERVICES, "brief"), Wait(15), Wait(15), *recovers),
-        *(
-            _service("web", HOLD),
-            _service("second"),
-            _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
-            node("d"),
-            *recovers,
-        ),
+        _service("web", HOLD),
+        _service("second"),
+        _cloud_refuses("UpdateLoadBalancer", "EnsureLoadBalancer"),
+        node("d"),
+        *recovers,
         *(_cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), _cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
         *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
@@ -238,31 +225,25 @@ def refused_routes() -> Script:
     """Routes are refused or slow, nodes cannot be read or are observed late, and a node returns without its range."""
     found = Route("10.0.2.0/24", "b", "old"), Route("10.0.9.0/24", "plain", "old"), Route("192.168.0.0/24", "gateway", "foreign")
     actions = [
-        *(
-            _cloud_refuses("CreateRoute"),
-            node("a", podCIDR="10.0.1.0/24"),
-            Wait(11),
-            _cloud_refuses(slow_s=15),
-            Wait(11),
-            Wait(10),
-        ),
-        *(
-            _cloud_refuses(),
-            node("plain"),
-            Converge(10),
-            Delay(["nodes"]),
-            Fail("GET", "nodes"),
-            node("b", podCIDR="10.0.2.0/24"),
-        ),
+        _cloud_refuses("CreateRoute"),
+        node("a", podCIDR="10.0.1.0/24"),
+        Wait(11),
+        _cloud_refuses(slow_s=15),
+        Wait(11),
+        Wait(10),
+        _cloud_refuses(),
+        node("plain"),
+        Converge(10),
+        Delay(["nodes"]),
+        Fail("GET", "nodes"),
+        node("b", podCIDR="10.0.2.0/24"),
         *(_cloud_has("an administrator replaces all routes", routes=found), Wait(10), Converge(20)),
-        *(
-            _cloud_refuses("ListRoutes"),
-            delete(NODES, "a"),
-            node("c", podCIDR="10.0.1.0/24"),
-            Wait(10),
-            _cloud_refuses(),
-            Converge(20),
-        ),
+        _cloud_refuses("ListRoutes"),
+        delete(NODES, "a"),
+        node("c", podCIDR="10.0.1.0/24"),
+        Wait(10),
+        _cloud_refuses(),
+        Converge(20),
     ]
     rules = *CONDUCT, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
     return Script(rules, [], actions, cloud_controllers=lambda its: [route_controller.controller(its, 10, "10.0.0.0/16")])
@@ -274,23 +255,19 @@ def joining_instances() -> Script:
     running = Instance("a", "demo://a", zone="one", address="10.1.0.1"), Instance("b", "demo://b", zone="two")
     stopped = running[0]._replace(is_shut_down=True), running[1], Instance("vm", "demo://renamed")
     joins = [node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, UNINITIALIZED]) for name in ("a", "b", "early")]
-    fail = [_ready(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
+    fail = [report_node(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
     actions = [
-        *(
-            _cloud_has("the cloud has two instances", instances=running),
-            _cloud_refuses("InstanceMetadata"),
-            *joins,
-            _cloud_refuses(),
-            Converge(10),
-        ),
+        _cloud_has("the cloud has two instances", instances=running),
+        _cloud_refuses("InstanceMetadata"),
+        *joins,
+        _cloud_refuses(),
+        Converge(10),
         *(node("renamed", providerID="demo://renamed"), node("gone", providerID="demo://gone")),
-        *(
-            _cloud_has("an instance stops, and another starts", instances=stopped),
-            _cloud_refuses("InstanceExists"),
-            together(*fail),
-            Wait(5),
-        ),
-        *(_cloud_refuses(), Converge(10), _ready("a", "True"), Converge(10)),
+        _cloud_has("an instance stops, and another starts", instances=stopped),
+        _cloud_refuses("InstanceExists"),
+        together(*fail),
+        Wait(5),
+        *(_cloud_refuses(), Converge(10), report_node("a", "True"), Converge(10)),
     ]
     rules = (
         *CONDUCT,
@@ -316,21 +293,19 @@ def stranded_disks() -> Script:
         setup += [volume(disk, mode=mode), claim(name, mode=mode, volumeName=disk)]
     ephemeral = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
     setup += [pod("first", nodeName="a", volumes=uses("once")), pod("second", nodeName="b", volumes=uses("single"))]
-
     setup += [volume("taken"), claim("taken", volumeName="taken")]
 
-    def tainted(name: str, key: str) -> Send:
-        return patch(NODES, name, spec={"taints": [{"key": f"node.kubernetes.io/{key}", "effect": "NoExecute"}]})
+    def unreachable(name: str) -> Send:
+        return together(report_node(name, "Unknown"), taint(name, "NoExecute", "node.kubernetes.io/unreachable"))
 
+    out_of_service = taint("b", "NoExecute", "node.kubernetes.io/out-of-service")
     actions = [
-        *(
-            pod("own", nodeName="c", volumes=ephemeral),
-            pod("other/db", nodeName="c", volumes=uses("once")),
-            Delay(["volumeattachments"]),
-        ),
+        pod("own", nodeName="c", volumes=ephemeral),
+        pod("other/db", nodeName="c", volumes=uses("once")),
+        Delay(["volumeattachments"]),
         *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), delete(PODS, "other/db"), report("own", "False")),
-        *(together(*[action for name in "ab" for action in (_ready(name, "Unknown"), tainted(name, "unreachable"))]), Converge()),
-        *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), tainted("b", "out-of-service"), Wait(2)),
+        *(together(*map(unreachable, "ab")), Converge()),
+        *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), out_of_service, Wait(2)),
         *(_cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
     ]
     rules = *CONDUCT, cloud.disks_have_one_node, cloud.disks_in_use_stay_attached, cloud.attached_disks_have_an_attachment

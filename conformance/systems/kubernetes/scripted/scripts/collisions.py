@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import api
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, namespace, pod, remove, report
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, bind, evict, namespace, pod, remove, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,
@@ -47,15 +47,6 @@ def _release(resource: Resource, *preconditions: str) -> Send:
     return patch(resource, "it", metadata={"finalizers": None} | named(resource, "it", *preconditions))
 
 
-def _evict(name: str, **options: Any) -> Send:
-    return send("POST", PODS, name, {"metadata": {"name": name}, "deleteOptions": options}, "/eviction")
-
-
-def _bind(node: str, *preconditions: str) -> Send:
-    body = {"metadata": {"name": "it"} | named(PODS, "it", *preconditions), "target": {"name": node}}
-    return send("POST", PODS, "it", body, "/binding")
-
-
 def _purge(resource: Resource) -> Send:
     return together(_release(resource), delete(resource, "it", gracePeriodSeconds=0))
 
@@ -88,8 +79,9 @@ def colliding_updates() -> Script:
 
 def colliding_bindings() -> Script:
     """Bindings and deletions of a pending pod are interrupted by bindings, deletions, finalizers and the pod's replacement."""
-    requests = [(_bind("a", "uid"), 1), (_bind("a", VERSION), 1), (delete(PODS, "it"), 1), (delete(PODS, "it"), 2)]
-    rivals = _bind("b"), patch(PODS, "it", metadata=HOLD), delete(PODS, "it")
+    requests = [(bind("it", "a", **named(PODS, "it", field)), 1) for field in ("uid", VERSION)]
+    requests += [(delete(PODS, "it"), 1), (delete(PODS, "it"), 2)]
+    rivals = bind("it", "b"), patch(PODS, "it", metadata=HOLD), delete(PODS, "it")
     return Script([*RULES, api.bound_once], [ACCOUNT], [*_collisions(PODS, pod("it"), requests, *rivals)])
 
 
@@ -99,7 +91,7 @@ def colliding_deletions() -> Script:
     by_uid, by_version = ({"preconditions": named(PODS, "it", field), "gracePeriodSeconds": 0} for field in ("uid", VERSION))
     requests = [
         *product([delete(PODS, "it", **by_version)], (1, 2)),
-        *product([_evict("it", **by_uid), _evict("it", **by_version)], (1, 2, 3)),
+        *product([evict("it", **by_uid), evict("it", **by_version)], (1, 2, 3)),
     ]
     slowly = delete(PODS, "it", gracePeriodSeconds=10)
     actions = [
@@ -119,9 +111,9 @@ def colliding_evictions() -> Script:
 
     pods = [together(pod(name, WEB, nodeName="a"), report(name)) for name in "abcdef"]
     actions = [
-        *(allow(3), Interrupt(_evict("a"), {2: _evict("b")}), Interrupt(_evict("c"), {2: _evict("d")}), _evict("c")),
-        *(allow(1), Interrupt(_evict("e"), {2: patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": 6})})),
-        *(allow(1, observedGeneration=2), Interrupt(_evict("f"), {2: delete(POD_DISRUPTION_BUDGETS, "web")})),
+        *(allow(3), Interrupt(evict("a"), {2: evict("b")}), Interrupt(evict("c"), {2: evict("d")}), evict("c")),
+        *(allow(1), Interrupt(evict("e"), {2: patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": 6})})),
+        *(allow(1, observedGeneration=2), Interrupt(evict("f"), {2: delete(POD_DISRUPTION_BUDGETS, "web")})),
     ]
     return Script([api.evictions_are_counted, api.accepted_writes_take_effect], [ACCOUNT, budget, *pods], actions)
 

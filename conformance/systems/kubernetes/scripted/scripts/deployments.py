@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.replica_sets import empty_set
 from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
@@ -32,6 +33,7 @@ from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.replica_set import replica_set
 
 ROLLING = replicas.surge_is_kept, replicas.enough_stay_available, replicas.rollouts_complete
+PAUSE, RESUME = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
 
 
 def _script(rules: Sequence[Rule], *actions: Action, **spec: Any) -> Script:
@@ -47,15 +49,8 @@ def _limits(surge: int | str, unavailable: int | str) -> dict[str, Any]:
 def rolling_update() -> Script:
     """Three pods get another image during a pause. The limits are percentages: one more may exist, and none be unavailable."""
     rules = *ROLLING, replicas.history_is_cleaned_up_safely, replicas.paused_rollouts_rest
-    pause, resume = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
-    return _script(
-        rules,
-        together(pause, new_image(DEPLOYMENTS, "app:2")),
-        resume,
-        replicas=3,
-        strategy=_limits("25%", "25%"),
-        revisionHistoryLimit=0,
-    )
+    actions = together(PAUSE, new_image(DEPLOYMENTS, "app:2")), RESUME
+    return _script(rules, *actions, replicas=3, strategy=_limits("25%", "25%"), revisionHistoryLimit=0)
 
 
 def stuck_rollout() -> Script:
@@ -72,23 +67,13 @@ def slow_rollout() -> Script:
 
 def recreation() -> Script:
     """A Deployment with the strategy Recreate gets another image while its pods are slow to end, shrinks, and is rolled back."""
-    actions = new_image(DEPLOYMENTS, "app:2"), Wait(10)
     rules = replicas.recreated_after_the_end, replicas.rollouts_complete
     slow = template("stays", terminationGracePeriodSeconds=5)
     release = Change("the machine ends the old containers", _end_containers)
-    return _script(
-        rules,
-        *actions,
-        release,
-        Converge(10),
-        scale(DEPLOYMENTS, 1),
-        Converge(2),
-        new_image(DEPLOYMENTS, "stays"),
-        Wait(2),
-        replicas=2,
-        strategy={"type": "Recreate"},
-        template=slow,
-    )
+    update = new_image(DEPLOYMENTS, "app:2"), Wait(10), release, Converge(10)
+    shrink = scale(DEPLOYMENTS, 1), Converge(2)
+    roll_back = new_image(DEPLOYMENTS, "stays"), Wait(2)
+    return _script(rules, *update, *shrink, *roll_back, replicas=2, strategy={"type": "Recreate"}, template=slow)
 
 
 def _end_containers(history: History) -> None:
@@ -105,15 +90,8 @@ def obstructed_rollout() -> Script:
     """
 
     def taken(history: History) -> Send:
-        its_name, labels = name(history.objects.all("replicasets")[0]), {"app": "other"}
-        other = workload(
-            REPLICA_SETS,
-            its_name,
-            replicas=0,
-            selector={"matchLabels": labels},
-            template=template("other") | {"metadata": {"labels": labels}},
-        )
-        return together(delete(REPLICA_SETS, its_name), other)
+        its_name = name(history.objects.all("replicasets")[0])
+        return together(delete(REPLICA_SETS, its_name), empty_set(its_name, "other", image="other"))
 
     def restored(history: History) -> Send:
         gone = [write.value for write in history.writes if write.kind == "replicasets" and write.deletes]
@@ -122,16 +100,15 @@ def obstructed_rollout() -> Script:
         again = create(REPLICA_SETS, name(old), metadata=metadata, spec=old["spec"] | {"replicas": 1})
         return together(again, new_image(DEPLOYMENTS, "app"))
 
-    pause, resume = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in (True, False))
     actions = (
         Decide(taken),
         scale(DEPLOYMENTS, 1),
         Converge(5),
         Fail("DELETE", "pods"),
         new_image(DEPLOYMENTS, "app:2"),
-        pause,
+        PAUSE,
         Wait(1),
-        resume,
+        RESUME,
         Converge(60),
         Delay(["replicasets"]),
         Decide(restored),

@@ -207,20 +207,16 @@ def credentials() -> Script:
     asked = {"request": pem("CERTIFICATE REQUEST"), "signerName": "example.com/own", "usages": ["client auth"]}
     approved, denied = ([{"type": type_, "status": "True"}] for type_ in ("Approved", "Denied"))
     setup = [
-        *(
-            ACCOUNT,
-            create(CLUSTER_ROLES, "all", rules=rules),
-            create(signing, "it", spec=asked),
-            create(SECRETS, "it"),
-            node("it"),
-        ),
+        ACCOUNT,
+        create(CLUSTER_ROLES, "all", rules=rules),
+        create(signing, "it", spec=asked),
+        create(SECRETS, "it"),
+        node("it"),
         create(BINDINGS, "all", roleRef={"apiGroup": RBAC, "kind": "ClusterRole", "name": "all"}, subjects=everyone),
-        *(
-            create(SERVICE_ACCOUNTS, "bot"),
-            create(SERVICE_ACCOUNTS, "held", metadata=HOLD),
-            pod("it"),
-            pod("held", metadata=HOLD),
-        ),
+        create(SERVICE_ACCOUNTS, "bot"),
+        create(SERVICE_ACCOUNTS, "held", metadata=HOLD),
+        pod("it"),
+        pod("held", metadata=HOLD),
     ]
     actions = [
         *(token("default"), Decide(abuses)),

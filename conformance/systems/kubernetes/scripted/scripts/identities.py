@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     remove,
     report,
     scale,
+    taint,
     template,
     workload,
 )
@@ -50,6 +51,7 @@ from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.stateful_set import stateful_set as controller
 
 ORDER = identities.ordinals_start_in_order, identities.ordinals_end_in_order
+RELABELLED = patch(NODES, "b", metadata={"labels": {"agent": None}})
 
 
 def _stateful(**spec: Any) -> Send:
@@ -62,13 +64,11 @@ def stateful_set() -> Script:
     setup = ACCOUNT, _stateful(replicas=1, persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}), report("web-0")
     actions = [
         *(report("web-0", "False"), scale(STATEFUL_SETS, 3), report("web-0"), report("web-1"), report("web-2")),
-        *(
-            report("web-0", "False"),
-            scale(STATEFUL_SETS, 1),
-            report("web-0"),
-            remove("web-2"),
-            report("web-0", "False", "Failed"),
-        ),
+        report("web-0", "False"),
+        scale(STATEFUL_SETS, 1),
+        report("web-0"),
+        remove("web-2"),
+        report("web-0", "False", "Failed"),
     ]
     rules = *ORDER, identities.claims_are_retained
     return Script(rules, setup, actions, [with_events(controller(Bugs()))], disturbed=("pods", "statefulsets"))
@@ -171,8 +171,7 @@ def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **li
 
 def daemon_set() -> Script:
     """A DaemonSet runs on three of five nodes. One is closed, an update gets stuck, and one node no longer suits it."""
-    closed = patch(NODES, "a", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]})
-    actions = closed, new_image(DAEMON_SETS, "unready"), Wait(2), patch(NODES, "b", metadata={"labels": {"agent": None}})
+    actions = taint("a", "NoSchedule", "x"), new_image(DAEMON_SETS, "unready"), Wait(2), RELABELLED
     return _daemons(*actions, maxUnavailable=1)
 
 
@@ -185,15 +184,7 @@ def daemon_surge() -> Script:
 
 def slow_daemons() -> Script:
     """A DaemonSet with minReadySeconds is updated while one of its pods is new. Then a node is tainted, and one relabelled."""
-    tainted = patch(NODES, "a", spec={"taints": [{"key": "x", "effect": "NoExecute"}]})
-    actions = (
-        remove(nth_pod(0)),
-        new_image(DAEMON_SETS, "app:2"),
-        Wait(20),
-        tainted,
-        patch(NODES, "b", metadata={"labels": {"agent": None}}),
-        Converge(2),
-    )
+    actions = remove(nth_pod(0)), new_image(DAEMON_SETS, "app:2"), Wait(20), taint("a", "NoExecute", "x"), RELABELLED, Converge(2)
     return _daemons(
         *actions, more=(identities.daemons_are_where_they_belong, identities.used_revisions_stay), ready_s=4, maxUnavailable=1
     )

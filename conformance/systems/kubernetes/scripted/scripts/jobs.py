@@ -254,10 +254,8 @@ def expiring_jobs() -> Script:
     names = "longer", "lasting", "replaced", "expired"
     setup = ACCOUNT, *[_job(name=name, ttlSecondsAfterFinished=10) for name in names], *[SUCCEEDS] * len(names)
     changes = together(
-        *(
-            patch(JOBS, "longer", spec={"ttlSecondsAfterFinished": 20}),
-            patch(JOBS, "lasting", spec={"ttlSecondsAfterFinished": None}),
-        ),
+        patch(JOBS, "longer", spec={"ttlSecondsAfterFinished": 20}),
+        patch(JOBS, "lasting", spec={"ttlSecondsAfterFinished": None}),
         *(delete(JOBS, "replaced", propagationPolicy="Background"), _job(name="replaced", ttlSecondsAfterFinished=0)),
     )
     actions = Wait(8), Delay(["jobs"]), changes, Wait(5), Converge(20)

@@ -10,7 +10,17 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, Ob
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import containers as rules
 from kubeproof.conformance.systems.kubernetes.rules import reports
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, HOLD, container, node, pod, remove, report
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    HOLD,
+    container,
+    node,
+    pod,
+    remove,
+    report,
+    report_node,
+    taint,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Change,
     Converge,
@@ -23,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     send,
     together,
 )
-from kubeproof.impl.client.requests import LEASES, NODES, PODS
+from kubeproof.impl.client.requests import LEASES, PODS
 from kubeproof.impl.node.images import Behaviour, by_name
 from kubeproof.impl.node.machine import CAPACITY
 
@@ -94,7 +104,7 @@ def unsuited_pods() -> Script:
         together(_running("port", containers=listening), _running("selective", "app", nodeSelector={"disk": "fast"})),
         together(_running("memory", containers=[container(memory="5Gi")]), _running("gpus", containers=[gpus])),
         _running("affine", "app", affinity={"nodeAffinity": {REQUIRED: elsewhere}}),
-        *(patch(NODES, "a", spec={"taints": [{"key": "x", "effect": "NoExecute"}]}), _running("intolerant", "app")),
+        *(taint("a", "NoExecute", "x"), _running("intolerant", "app")),
         *(_running(name, "app", tolerations=tolerant) for name in ("second", "third", "fourth")),
         *(together(remove("first"), _running("early", containers=listening, tolerations=tolerant)), Converge(15)),
     ]
@@ -143,10 +153,8 @@ def probes() -> Script:
     both = _probed("app", "startupProbe", initialDelaySeconds=5) | _probed("app", "readinessProbe", periodSeconds=1)
     pods = [
         after("slow-sidecar", _probed("app", "startupProbe", initialDelaySeconds=5)),
-        *(
-            after("unready-sidecar", container("unready", "one")),
-            after("hung-sidecar", _probed("hangs", "startupProbe", **patient)),
-        ),
+        after("unready-sidecar", container("unready", "one")),
+        after("hung-sidecar", _probed("hangs", "startupProbe", **patient)),
         _running("slow", containers=[_probed("app", "readinessProbe", successThreshold=3, **patient)]),
         *(_running("starting", containers=[both]), _running("warming", "app", metadata={"annotations": {"ready": "4"}})),
         *(
@@ -154,10 +162,8 @@ def probes() -> Script:
             for policy in ("OnFailure", "Never")
         ),
         _running("alive", containers=[_probed("app", "livenessProbe", **patient)]),
-        *(
-            _running("unready", "app", "unready"),
-            _running("gated", "app", readinessGates=[{"conditionType": "example.com/gate"}]),
-        ),
+        _running("unready", "app", "unready"),
+        _running("gated", "app", readinessGates=[{"conditionType": "example.com/gate"}]),
         _running("hurried", "app", "done", activeDeadlineSeconds=5, restartPolicy="OnFailure"),
         _running("punctual", "done", activeDeadlineSeconds=5, restartPolicy="Never"),
         *(_running(name, "done", "app", restartPolicy="Never", metadata=HOLD) for name in ("longer", "held", "forced", "failed")),
@@ -176,7 +182,7 @@ def probes() -> Script:
 
 def heartbeats() -> Script:
     """A machine breaks down, runs short of memory, shrinks and is cut off. Others declare it silent, and delete its Lease."""
-    silent = patch(NODES, "a", status={"conditions": [{"type": "Ready", "status": "Unknown"}]})
+    silent = report_node("a", "Unknown")
     changes = [
         *(_machine("breaks down", is_ready=False), _machine("is repaired", is_ready=True)),
         *(_machine("runs short of memory", pressures=frozenset(["MemoryPressure"])), silent),

@@ -6,7 +6,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.rules import nodes
 from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, remove, report
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, remove, report, report_node, taint
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,
@@ -76,17 +76,14 @@ def late_heartbeats() -> Script:
 
 def zones() -> Script:
     """Most nodes of a small and a large zone fail, two of a third one, and all of a fourth. One recovers, and one is new."""
-
-    def ready(name: str, status: str) -> Send:
-        return patch(NODES, name, status={"conditions": [{"type": "Ready", "status": status}]})
-
     sizes = {"small": (4, 3), "large": (5, 3), "usual": (3, 2), "lost": (3, 3)}
     setup = [node(f"{zone}-{number}", {ZONE: zone}) for zone, (size, _) in sizes.items() for number in range(size)]
-    failures = together(*(ready(f"{zone}-{number}", "False") for zone, (_, down) in sizes.items() for number in range(down)))
-    own = patch(NODES, "usual-0", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]})
+    failures = [report_node(f"{zone}-{number}", "False") for zone, (_, down) in sizes.items() for number in range(down)]
+    own = taint("usual-0", "NoSchedule", "x")
     actions = [
-        *(together(create(NODES, "new"), failures), Wait(6), racing(own), ready("usual-1", "True"), ready("lost-0", "Unknown")),
-        *(Wait(105), ready("usual-0", "True"), Wait(6)),
+        *(together(create(NODES, "new"), *failures), Wait(6), racing(own)),
+        *(report_node("usual-1", "True"), report_node("lost-0", "Unknown")),
+        *(Wait(105), report_node("usual-0", "True"), Wait(6)),
     ]
     # No kubelet renews a Lease, so the nodes that have reported once get all the time that the script takes.
     options = OPTIONS._replace(node_monitor_grace_period=1000, large_cluster_size_threshold=nodes.LARGE)
@@ -104,27 +101,17 @@ def taints() -> Script:
         return patch(NODES, node, spec={"taints": [{"key": "x", "value": "1", "effect": effect} for effect in effects]})
 
     both = {"x": 99, "y": 5}
-    twice = patch(NODES, "c", spec={"taints": [{"key": key, "effect": "NoExecute"} for key in both]})
+    twice = taint("c", "NoExecute", *both)
     setup = [ACCOUNT, node("a"), node("b"), pod("elsewhere", nodeName="b"), tolerant("other", value="2"), tolerant("lasting")]
     setup += [tolerant("patient", tolerationSeconds=20), tolerant("any", operator="Exists", value=None)]
-    setup += [
-        node("c"),
-        pod(
-            "torn",
-            nodeName="c",
-            tolerations=[
-                {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": s} for key, s in both.items()
-            ],
-        ),
-    ]
+    limited = [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": s} for key, s in both.items()]
+    setup += [node("c"), pod("torn", nodeName="c", tolerations=limited)]
     actions = [
-        *(
-            together(tainted("a", "NoExecute"), tainted("b", "NoSchedule"), twice),
-            Converge(15),
-            tainted("a"),
-            Wait(10),
-            Converge(),
-        ),
+        together(tainted("a", "NoExecute"), tainted("b", "NoSchedule"), twice),
+        Converge(15),
+        tainted("a"),
+        Wait(10),
+        Converge(),
         *(tainted("a", "NoExecute"), Converge(25)),
     ]
     return Script(EVICTIONS, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
@@ -149,9 +136,8 @@ def stranded_pods() -> Script:
         *(pod(name, nodeName=name) for name in ("gone", "dead", "alive")),
     ]
     setup += [pod("pending"), pod("staying", nodeName="dead"), delete(PODS, "dead"), delete(PODS, "alive")]
-    dies = patch(NODES, "dead", status={"conditions": [{"type": "Ready", "status": "Unknown"}]})
     actions = [
-        *(dies, Wait(20), patch(NODES, "dead", spec=out), Converge(20)),
+        *(report_node("dead", "Unknown"), Wait(20), patch(NODES, "dead", spec=out), Converge(20)),
         *(together(node("new"), pod("new", nodeName="new"), delete(NODES, "gone")), Wait(65), Converge(65)),
     ]
     return Script(STRANDED, setup, actions, [pod_garbage_collector(OPTIONS)], disturbed=["nodes"])
@@ -183,7 +169,7 @@ def condition_walk() -> Script:
     types = "Ready", "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"
     reports = [[{"type": type_, "status": status}] for type_ in types for status in ("True", "Unknown", "False")]
     cordons = one_of(*[patch(NODES, "a", spec={"unschedulable": value}) for value in (True, False)])
-    own = one_of(*[patch(NODES, "a", spec={"taints": [{"key": f"example.com/{key}", "effect": "NoSchedule"}]}) for key in "xy"])
+    own = one_of(*[taint("a", "NoSchedule", f"example.com/{key}") for key in "xy"])
     actions: list[Action] = [
         action for some in reports for action in (patch(NODES, "a", status={"conditions": some}), Converge())
     ]
@@ -201,9 +187,6 @@ def unseen_nodes() -> Script:
     def tolerant(name: str, **toleration: object) -> Send:
         return pod(name, nodeName="a", tolerations=[{"key": "x", "operator": "Exists", "effect": "NoExecute"} | toleration])
 
-    def tainted(name: str, *keys: str) -> Send:
-        return patch(NODES, name, spec={"taints": [{"key": key, "effect": "NoExecute"} for key in keys]})
-
     setup = [ACCOUNT, node("a"), tolerant("patient", tolerationSeconds=20), tolerant("replaced", tolerationSeconds=10)]
     setup += [
         tolerant("other-key", key="y"),
@@ -211,11 +194,12 @@ def unseen_nodes() -> Script:
         tolerant("all", key=None, effect=None),
     ]
     setup += [node("silent"), pod("leaving", nodeName="silent"), delete(PODS, "leaving")]
-    silent = patch(NODES, "silent", status={"conditions": [{"type": "Ready", "status": "Unknown"}]})
     actions = [
-        *(silent, tainted("silent", "node.kubernetes.io/unreachable"), tainted("a", "x"), Converge(1)),
+        *(report_node("silent", "Unknown"), taint("silent", "NoExecute", "node.kubernetes.io/unreachable")),
+        *(taint("a", "NoExecute", "x"), Converge(1)),
         *(Delay(["pods"]), remove("replaced"), tolerant("replaced"), Wait(11), Converge(1)),
-        *(Delay(["nodes"]), tainted("a"), node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
+        *(Delay(["nodes"]), taint("a", "NoExecute")),
+        *(node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
         *(Fail("GET", "nodes"), Wait(25), Converge(30)),
     ]
     rules = *CONDUCT, *EVICTIONS, nodes.only_stranded_pods_are_collected

@@ -313,19 +313,15 @@ def lookalikes() -> Script:
     actions = [
         *(secret("plain", "Opaque", **BYSTANDER["annotations"]), pod("taken", volumes=volumes), pod("own", volumes=volumes)),
         together(pod("leaving", volumes=volumes, nodeName="a"), delete(PODS, "leaving")),
-        *(
-            Delay(["serviceaccounts"]),
-            Fail("GET", "serviceaccounts"),
-            create(SERVICE_ACCOUNTS, "bot"),
-            secret("token", token),
-            Converge(5),
-        ),
-        *(
-            create(SERVICE_ACCOUNTS, "other/bot"),
-            delete(SERVICE_ACCOUNTS, "other/bot"),
-            delete(SERVICE_ACCOUNTS, "bot"),
-            Converge(5),
-        ),
+        Delay(["serviceaccounts"]),
+        Fail("GET", "serviceaccounts"),
+        create(SERVICE_ACCOUNTS, "bot"),
+        secret("token", token),
+        Converge(5),
+        create(SERVICE_ACCOUNTS, "other/bot"),
+        delete(SERVICE_ACCOUNTS, "other/bot"),
+        delete(SERVICE_ACCOUNTS, "bot"),
+        Converge(5),
     ]
     rules = *CONDUCT, ownership.tokens_stay, ownership.ephemeral_claims_go_with_their_pod
     return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), EPHEMERAL_VOLUME])

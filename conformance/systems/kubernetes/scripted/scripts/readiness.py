@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    evict,
     namespace,
     node,
     owner,
@@ -30,7 +31,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     delete,
     patch,
     racing,
-    send,
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.walks import BECOMES_READY, POD_MOVES, one_of, walk
@@ -53,61 +53,56 @@ from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 
 BUDGETS = readiness.budgets_are_kept, readiness.budgets_show_the_allowance
-
-
-def _evict(name: str) -> Send:
-    return send("POST", PODS, name, {"metadata": {"name": name}}, "/eviction")
+OF_ENDPOINTS = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
 
 
 def _running(names: str, metadata: Object | None = None) -> list[Send]:
     return [action for name in names for action in (pod(name, WEB, metadata, nodeName="a"), report(name))]
 
 
+def _addressed(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
+    status = {"podIP": address, "podIPs": [{"ip": address}]}
+    return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
+
+
+def _owned(resource: Resource, kind: str, name: str = "web") -> Object:
+    return {"ownerReferences": [owner(resource, kind, name, controller=True)]}
+
+
 def budget() -> Script:
     """Four pods, of which two must stay, are evicted by two users at once, while one fails and recovers."""
     keep = create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "minAvailable": 2})
     setup = ACCOUNT, *_running("pqrs"), pod("other", nodeName="a"), report("other"), keep
-    actions = report("s", "False"), _evict("p"), racing(_evict("q")), report("s"), together(*map(_evict, "rsq")), Converge(1)
+    actions = report("s", "False"), evict("p"), racing(evict("q")), report("s"), together(*map(evict, "rsq")), Converge(1)
     return Script(BUDGETS, setup, actions, [DISRUPTION])
 
 
 def budget_of_replicas() -> Script:
     """Budgets with percentages count the replicas of a ReplicaSet. One is tightened just before an eviction."""
     keep = create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "maxUnavailable": "25%"})
-    owned = {"ownerReferences": [owner(REPLICA_SETS, "ReplicaSet", "web", controller=True)]}
-    setup = ACCOUNT, workload(REPLICA_SETS, replicas=5), *_running("pqrs", owned), keep
+    setup = ACCOUNT, workload(REPLICA_SETS, replicas=5), *_running("pqrs", _owned(REPLICA_SETS, "ReplicaSet")), keep
     tighter = patch(POD_DISRUPTION_BUDGETS, "web", spec={"maxUnavailable": None, "minAvailable": "70%"})
     looser = patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": "50%"})
-    actions = together(tighter, _evict("p")), _evict("p"), looser, _evict("q"), _evict("r"), Converge(1)
+    actions = together(tighter, evict("p")), evict("p"), looser, evict("q"), evict("r"), Converge(1)
     return Script(BUDGETS, setup, actions, [DISRUPTION], disturbed=("pods", "poddisruptionbudgets"))
 
 
 def budget_of_deployment() -> Script:
     """A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is gone."""
-
-    def owned(resource: Resource, kind: str, name: str) -> Object:
-        return {"ownerReferences": [owner(resource, kind, name, controller=True)]}
-
     setup = [ACCOUNT, workload(DEPLOYMENTS, replicas=5)]
     for name, pods in ("old", "pqr"), ("new", "st"):
         setup += [
             workload(REPLICA_SETS, name, replicas=1),
-            patch(REPLICA_SETS, name, metadata=owned(DEPLOYMENTS, "Deployment", "web")),
+            patch(REPLICA_SETS, name, metadata=_owned(DEPLOYMENTS, "Deployment")),
         ]
-        setup += _running(pods, owned(REPLICA_SETS, "ReplicaSet", name))
+        setup += _running(pods, _owned(REPLICA_SETS, "ReplicaSet", name))
     setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "maxUnavailable": 2}))
-    actions = _evict("p"), Converge(1), delete(DEPLOYMENTS, "web"), remove("p"), _evict("q"), Converge(1)
+    actions = evict("p"), Converge(1), delete(DEPLOYMENTS, "web"), remove("p"), evict("q"), Converge(1)
     return Script(BUDGETS, setup, actions, [DISRUPTION])
 
 
 def endpoints() -> Script:
     """The pods of a Service become ready, fail, leave it and are deleted. A Service without a selector is given addresses."""
-
-    def running(name: str, number: int, labels: Object = WEB) -> Send:
-        address = f"10.0.0.{number}"
-        status = {"podIP": address, "podIPs": [{"ip": address}]}
-        return together(pod(name, labels, nodeName="a"), patch(PODS, name, status=status), report(name))
-
     ports = [{"port": 80}]
     manual = [{"addresses": [{"ip": "10.1.0.1"}], "notReadyAddresses": [{"ip": "10.1.0.2"}], "ports": ports}]
     setup = [
@@ -116,14 +111,15 @@ def endpoints() -> Script:
         node("a", {ZONE: "one"}),
         create(SERVICES, "web", spec={"selector": WEB, "ports": ports}),
     ]
-    setup += [running("p", 1), running("q", 2), running("db", 3, {"app": "db"}), running("other/p", 4)]
+    setup += [_addressed("p", WEB, "10.0.0.1"), _addressed("q", WEB, "10.0.0.2")]
+    setup += [_addressed("db", {"app": "db"}, "10.0.0.3"), _addressed("other/p", WEB, "10.0.0.4")]
     actions = [
-        *(running("r", 5), report("p", "False"), Converge(1), patch(PODS, "q", metadata={"labels": {"app": "db"}})),
+        *(_addressed("r", WEB, "10.0.0.5"), report("p", "False"), Converge(1)),
+        patch(PODS, "q", metadata={"labels": {"app": "db"}}),
         *(together(delete(PODS, "r"), report("p")), create(SERVICES, "manual", spec={"ports": ports})),
         *(create(ENDPOINTS, "manual", subsets=manual), Converge(1), delete(SERVICES, "web")),
     ]
-    controllers = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
-    return Script([readiness.endpoints_are_ready_pods], setup, actions, controllers, disturbed=("pods", "endpointslices"))
+    return Script([readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS, disturbed=("pods", "endpointslices"))
 
 
 def lagging_budget() -> Script:
@@ -143,28 +139,23 @@ def lagging_budget() -> Script:
     ]
     for pods, (resource, kind) in workloads.items():
         selector: Object = {"selector": WEB} if resource == REPLICATION_CONTROLLERS else {}
-        setup += [
-            workload(resource, replicas=len(pods), **selector),
-            *_running(pods, {"ownerReferences": [owner(resource, kind, "web", controller=True)]}),
-        ]
+        setup += [workload(resource, replicas=len(pods), **selector), *_running(pods, _owned(resource, kind))]
     stable = {"matchLabels": WEB, "matchExpressions": [{"key": "track", "operator": "DoesNotExist"}]}
     setup.append(create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": stable, "minAvailable": "60%"}))
     looser = patch(POD_DISRUPTION_BUDGETS, "web", spec={"minAvailable": None, "maxUnavailable": 3})
     actions = [
-        *(
-            Converge(),
-            Delay(["pods"]),
-            _evict("p"),
-            _evict("r"),
-            _evict("t"),
-            Wait(110),
-            _evict("t"),
-            Converge(1),
-            looser,
-            delete(PODS, "v"),
-            Converge(),
-        ),
-        *(delete(REPLICA_SETS, "web"), workload(REPLICA_SETS, replicas=1), remove("p"), _evict("t"), Converge(1)),
+        Converge(),
+        Delay(["pods"]),
+        evict("p"),
+        evict("r"),
+        evict("t"),
+        Wait(110),
+        evict("t"),
+        Converge(1),
+        looser,
+        delete(PODS, "v"),
+        Converge(),
+        *(delete(REPLICA_SETS, "web"), workload(REPLICA_SETS, replicas=1), remove("p"), evict("t"), Converge(1)),
     ]
     return Script([*CONDUCT, *BUDGETS], setup, actions, [DISRUPTION])
 
@@ -172,13 +163,9 @@ def lagging_budget() -> Script:
 def endpoint_walk() -> Script:
     """The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's."""
 
-    def running(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
-        status = {"podIP": address, "podIPs": [{"ip": address}]}
-        return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
-
     def started(history: History, random: Random) -> Send:
         name, address = random.choice("pqrstu"), f"10.0.{history.count // 250}.{history.count % 250 + 1}"
-        return together(remove(name), running(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
+        return together(remove(name), _addressed(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
     tier, ports = {"tier": "front"}, [{"port": 80}]
     relabelled = one_of(
@@ -191,11 +178,10 @@ def endpoint_walk() -> Script:
         for name, labels in (("web", WEB), ("front", WEB | tier))
     ]
     for number, (name, labels) in enumerate((("web", WEB), ("tier", tier)), 1):
-        setup.append(running(name, labels, f"10.1.0.{number}", BYSTANDER))
+        setup.append(_addressed(name, labels, f"10.1.0.{number}", BYSTANDER))
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
     actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
-    controllers = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpoints_per_slice=2)), ENDPOINT_SLICE_MIRRORING
-    return Script([*CONDUCT, readiness.endpoints_are_ready_pods], setup, actions, controllers)
+    return Script([*CONDUCT, readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS)
 
 
 SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, lagging_budget, endpoint_walk

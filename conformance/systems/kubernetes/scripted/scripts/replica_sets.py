@@ -18,15 +18,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     template,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.script import (
-    Converge,
-    Script,
-    Send,
-    delete,
-    patch,
-    racing,
-    together,
-)
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, delete, patch, racing, together
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
 from kubeproof.impl.controllers.bugs import Bugs
@@ -35,6 +27,13 @@ from kubeproof.impl.controllers.replica_set import replica_set as controller
 from kubeproof.impl.controllers.replica_set import replication_controller
 
 COUNTS = replicas.replicas_not_exceeded, replicas.only_surplus_is_deleted, replicas.replicas_are_reached
+
+
+def empty_set(name: str, app: str, image: str = "app") -> Send:
+    """Return the creation of a ReplicaSet without replicas, which selects the pods of an app."""
+    labels = {"app": app}
+    pods = template(image) | {"metadata": {"labels": labels}}
+    return workload(REPLICA_SETS, name, replicas=0, selector={"matchLabels": labels}, template=pods)
 
 
 def replica_set() -> Script:
@@ -47,13 +46,7 @@ def replica_set() -> Script:
 def adoption() -> Script:
     """A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Others are deleted while they adopt."""
     foreign = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default", controller=True)]}
-
-    def selecting(name: str, app: str) -> Send:
-        labels = {"app": app}
-        pods = template() | {"metadata": {"labels": labels}}
-        return workload(REPLICA_SETS, name, replicas=0, selector={"matchLabels": labels}, template=pods)
-
-    others = selecting("db", "db"), patch(REPLICA_SETS, "db", metadata=HOLD), selecting("cache", "cache")
+    others = empty_set("db", "db"), patch(REPLICA_SETS, "db", metadata=HOLD), empty_set("cache", "cache")
     setup = [
         ACCOUNT,
         pod("taken", WEB),
@@ -66,7 +59,7 @@ def adoption() -> Script:
         *(pod("orphan", WEB), racing(patch(PODS, "orphan", metadata=foreign))),
         *(scale(REPLICA_SETS, 1), patch(PODS, nth_pod(-1), metadata={"labels": {"app": "released"}})),
         *(delete(REPLICA_SETS, "db"), pod("late", {"app": "db"})),
-        *(together(delete(REPLICA_SETS, "cache"), selecting("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
+        *(together(delete(REPLICA_SETS, "cache"), empty_set("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
     ]
     return Script([*COUNTS, replicas.only_orphans_are_adopted], [*setup, *others], actions, [controller(Bugs())])
 

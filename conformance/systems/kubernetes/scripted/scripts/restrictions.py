@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, Object
 from kubeproof.conformance.systems.kubernetes.rules import api
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
@@ -13,8 +13,10 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     CLUSTER_ROLES,
     LIMIT_RANGES,
     PRIORITY_CLASSES,
+    bind,
     claim,
     container,
+    evict,
     node,
     pod,
     report,
@@ -56,7 +58,8 @@ def _limited(name: str = "app", request: str = "", **limits: str) -> Object:
     return {"name": name, "image": "app", "resources": {"limits": limits, "requests": {"cpu": request} if request else {}}}
 
 
-def _grow(name: str, size: str) -> Send:
+def grow(name: str, size: str) -> Send:
+    """Return the change of the size that a claim requests."""
     return patch(PERSISTENT_VOLUME_CLAIMS, name, spec={"resources": {"requests": {"storage": size}}})
 
 
@@ -67,14 +70,6 @@ def _bound(name: str, class_: str) -> Send:
 def _resize(name: str, cpu: str) -> Send:
     change = {"spec": {"containers": [{"name": "app", "resources": {"requests": {"cpu": cpu}}}]}}
     return send("PATCH", PODS, name, change, "/resize", "application/strategic-merge-patch+json")
-
-
-def _evict(name: str, **options: Any) -> Send:
-    return send("POST", PODS, name, {"metadata": {"name": name}, "deleteOptions": options}, "/eviction")
-
-
-def _bind(name: str, query: str = "") -> Send:
-    return send("POST", PODS, name, {"metadata": {"name": name}, "target": {"name": "a"}}, f"/binding{query}")
 
 
 EXPANDABLE = create(STORAGE_CLASSES, "expandable", provisioner="example.com/disk", allowVolumeExpansion=True)
@@ -89,33 +84,25 @@ def limits() -> Script:
     ]
     right = _limited(request="1", cpu="2", memory="1Gi")
     setup = [
-        *(
-            create(LIMIT_RANGES, "range", spec={"limits": ranges}),
-            EXPANDABLE,
-            create(STORAGE_CLASSES, "fixed", provisioner="example.com/disk"),
-        ),
-        *(_bound("expandable", "expandable"), _bound("fixed", "fixed"), _bound("plain", ""), _grow("expandable", "2Gi")),
+        create(LIMIT_RANGES, "range", spec={"limits": ranges}),
+        EXPANDABLE,
+        create(STORAGE_CLASSES, "fixed", provisioner="example.com/disk"),
+        *(_bound("expandable", "expandable"), _bound("fixed", "fixed"), _bound("plain", ""), grow("expandable", "2Gi")),
         *(node("a", allocatable={"cpu": "1"}), node("b", {"kubernetes.io/os": "windows"}), node("c")),
         *(pod(f"on-{name}", nodeName=name, containers=[right]) for name in "abc"),
         *(_resize("on-c", "1500m"), create(PRIORITY_CLASSES, "usual", value=10, globalDefault=True)),
     ]
     refused = [
-        *(
-            pod("two", containers=[right, right | {"name": "other"}]),
-            pod("init", containers=[right], initContainers=[_limited("init", cpu="2500m")]),
-        ),
-        *(
-            pod("uneven", containers=[_limited(request="500m", cpu="2", memory="1Gi")]),
-            pod("no-memory", containers=[_limited(cpu="1")]),
-        ),
+        pod("two", containers=[right, right | {"name": "other"}]),
+        pod("init", containers=[right], initContainers=[_limited("init", cpu="2500m")]),
+        pod("uneven", containers=[_limited(request="500m", cpu="2", memory="1Gi")]),
+        pod("no-memory", containers=[_limited(cpu="1")]),
         pod("unlimited", containers=[container(cpu="1", memory="1Gi")]),
-        *(
-            claim("small", "500Mi"),
-            claim("large", "4Gi"),
-            _grow("expandable", "4Gi"),
-            _grow("fixed", "2Gi"),
-            _grow("plain", "2Gi"),
-        ),
+        claim("small", "500Mi"),
+        claim("large", "4Gi"),
+        grow("expandable", "4Gi"),
+        grow("fixed", "2Gi"),
+        grow("plain", "2Gi"),
         *(_resize("on-a", "1500m"), _resize("on-b", "1500m"), _resize("on-c", "600m")),
         *(create(PRIORITY_CLASSES, "second", value=20, globalDefault=True), pod("modest", containers=[right], priority=0)),
     ]
@@ -143,47 +130,33 @@ def full_quotas() -> Script:
     setup = [
         quota("compute", {"requests.cpu": "1", "limits.cpu": "4", "requests.example.com/gpu": "1"}),
         *(quota("storage", storage), quota("network", {"services.nodeports": "1", "services.loadbalancers": "0"})),
-        *(
-            quota("high", {"pods": "0"}, scopeSelector=scope("PriorityClass", "In", "high")),
-            quota("brief", {"pods": "0"}, scopes=["Terminating"]),
-        ),
-        *(
-            quota("across", {"pods": "0"}, scopeSelector=scope("CrossNamespacePodAffinity")),
-            quota("new", {"configmaps": "9"}, is_counted=False),
-        ),
+        quota("high", {"pods": "0"}, scopeSelector=scope("PriorityClass", "In", "high")),
+        quota("brief", {"pods": "0"}, scopes=["Terminating"]),
+        quota("across", {"pods": "0"}, scopeSelector=scope("CrossNamespacePodAffinity")),
+        quota("new", {"configmaps": "9"}, is_counted=False),
         *(create(PRIORITY_CLASSES, "high", value=10), create(PRIORITY_CLASSES, "low", value=1), node("a"), EXPANDABLE),
         create(RUNTIME_CLASSES, "heavy", handler="heavy", overhead={"podFixed": {"cpu": "900m"}}),
         create(RUNTIME_CLASSES, "light", handler="light", overhead={"podFixed": {"cpu": "100m"}}),
         *(small("one", nodeName="a"), _resize("one", "500m"), small("two", priorityClassName="low")),
-        *(_bound("data", "expandable"), _grow("data", "2Gi"), service("inner", "ClusterIP", 80, 81)),
+        *(_bound("data", "expandable"), grow("data", "2Gi"), service("inner", "ClusterIP", 80, 81)),
     ]
     refused = [
-        *(
-            small("heavy", runtimeClassName="heavy"),
-            small("init", initContainers=[_limited("init", "1", cpu="1")]),
-            _resize("one", "1"),
-        ),
+        small("heavy", runtimeClassName="heavy"),
+        small("init", initContainers=[_limited("init", "1", cpu="1")]),
+        _resize("one", "1"),
         small("light", containers=[_limited(request="100m", cpu="2")], runtimeClassName="light"),
         small("sidecar", initContainers=[_limited("proxy", "400m", cpu="1") | {"restartPolicy": "Always"}]),
-        *(
-            small("gpu", containers=[_limited(request="100m", cpu="1", **{"example.com/gpu": "2"})]),
-            small("vague", containers=[container(cpu="100m")]),
-        ),
-        *(
-            small("high", priorityClassName="high"),
-            small("across", affinity={"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}),
-        ),
-        *(
-            small("brief", activeDeadlineSeconds=5),
-            patch(PODS, "one", spec={"activeDeadlineSeconds": 5}),
-            create(CONFIG_MAPS, "early"),
-        ),
-        *(claim("large", "3Gi"), claim("classy", storageClassName="expandable"), _grow("data", "3Gi")),
-        *(
-            service("outer", "NodePort", 80, 81),
-            service("balanced", "LoadBalancer", 80),
-            patch(SERVICES, "inner", spec={"type": "NodePort"}),
-        ),
+        small("gpu", containers=[_limited(request="100m", cpu="1", **{"example.com/gpu": "2"})]),
+        small("vague", containers=[container(cpu="100m")]),
+        small("high", priorityClassName="high"),
+        small("across", affinity={"podAffinity": {REQUIRED: [term]}}),
+        small("brief", activeDeadlineSeconds=5),
+        patch(PODS, "one", spec={"activeDeadlineSeconds": 5}),
+        create(CONFIG_MAPS, "early"),
+        *(claim("large", "3Gi"), claim("classy", storageClassName="expandable"), grow("data", "3Gi")),
+        service("outer", "NodePort", 80, 81),
+        service("balanced", "LoadBalancer", 80),
+        patch(SERVICES, "inner", spec={"type": "NodePort"}),
     ]
     return _script(setup, forbidden(*refused))
 
@@ -210,14 +183,12 @@ def privileges() -> Script:
     of_pod = {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "web"}}
     setup = [
         *(role("roles", "create", "patch"), binding("roles", "roles"), role("all", "create", aggregationRule=everything)),
-        *(
-            as_user("dev", role("own", "create"), binding("own", "own")),
-            create(SERVICE_ACCOUNTS, "bot"),
-            create(BINDINGS, "others", roleRef={"kind": "ClusterRole", "name": "own"}, subjects=subjects),
-            as_user(account, role("of-bot", "create")),
-            pod("web"),
-            token("default", spec=of_pod),
-        ),
+        as_user("dev", role("own", "create"), binding("own", "own")),
+        create(SERVICE_ACCOUNTS, "bot"),
+        create(BINDINGS, "others", roleRef={"kind": "ClusterRole", "name": "own"}, subjects=subjects),
+        as_user(account, role("of-bot", "create")),
+        pod("web"),
+        token("default", spec=of_pod),
     ]
     escalations = [
         *(role("more", "delete"), role("sum", "create", aggregationRule=everything), binding("admin", "cluster-admin")),
@@ -274,36 +245,28 @@ def policies() -> Script:
     checked = {"type": "LoadBalancer", "externalTrafficPolicy": "Local", "ports": [{"port": 80}], "healthCheckNodePort": 30001}
     setup = [
         *(*map(pod, ("unbound", "unevicted", "undeleted", "free")), create(SERVICES, "first", spec=checked)),
-        *(
-            covered("twice", "True", spare, spare),
-            covered("ailing", "False", {"currentHealthy": 1}),
-            covered("spare", "True", spare),
-        ),
-        *(
-            denied("unbound", "CREATE", "pods/binding"),
-            denied("unevicted", "CREATE", "pods/eviction"),
-            denied("undeleted", "DELETE", "pods"),
-        ),
+        covered("twice", "True", spare, spare),
+        covered("ailing", "False", {"currentHealthy": 1}),
+        covered("spare", "True", spare),
+        denied("unbound", "CREATE", "pods/binding"),
+        denied("unevicted", "CREATE", "pods/eviction"),
+        denied("undeleted", "DELETE", "pods"),
         denied("unknown", "CREATE", "configmaps", "object.absent == 1"),
         policy("mutating", "unmutated", "CREATE", "configmaps", {}, mutations=broken, reinvocationPolicy="Never"),
     ]
     refused = [
-        *(
-            _bind("unbound"),
-            _evict("unevicted"),
-            delete(PODS, "undeleted"),
-            create(CONFIG_MAPS, "unknown"),
-            create(CONFIG_MAPS, "unmutated"),
-        ),
-        *(
-            _evict("twice"),
-            _evict("ailing"),
-            _evict("free", preconditions={"resourceVersion": "1"}),
-            create(SERVICES, "second", spec=checked),
-        ),
+        bind("unbound", "a"),
+        evict("unevicted"),
+        delete(PODS, "undeleted"),
+        create(CONFIG_MAPS, "unknown"),
+        create(CONFIG_MAPS, "unmutated"),
+        evict("twice"),
+        evict("ailing"),
+        evict("free", preconditions={"resourceVersion": "1"}),
+        create(SERVICES, "second", spec=checked),
     ]
     service = {"metadata": {"name": "dry"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
-    dry = _bind("free", "?dryRun=All"), _evict("spare", dryRun=["All"]), send("POST", SERVICES, "", service, "?dryRun=All")
+    dry = bind("free", "a", "?dryRun=All"), evict("spare", dryRun=["All"]), send("POST", SERVICES, "", service, "?dryRun=All")
     return _script(setup, forbidden(*refused, *dry))
 
 

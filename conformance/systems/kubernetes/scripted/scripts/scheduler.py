@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE, Object
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     DRIVER,
-    HOSTNAME,
     PRIORITY_CLASSES,
     claim,
     claim_spec,
@@ -21,6 +20,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     node,
     pod,
     remove,
+    select_nodes,
+    taint,
     uses,
     volume,
 )
@@ -52,6 +53,7 @@ from kubeproof.impl.scheduler.framework import bugs
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 STORAGE = "/apis/storage.k8s.io/v1"
 ZONES = node("a", {ZONE: "one"}), node("b", {ZONE: "one"}), node("c", {ZONE: "two"})
+REPELS_WEB = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
 
 
 def _for_each_binding(rule: Rule) -> Rule:
@@ -74,6 +76,11 @@ CORRECT = _correct(configuration.DEFAULT)
 def scheduling(setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")) -> Script:
     """Return a script of the scheduler alone, which ends when all pods have had their retries."""
     return Script(RULES, [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed)
+
+
+def late_class(name: str, provisioner: str = "kubernetes.io/no-provisioner") -> Send:
+    """Return the creation of a StorageClass whose claims are bound when their pod has a node."""
+    return create(STORAGE_CLASSES, name, provisioner=provisioner, volumeBindingMode="WaitForFirstConsumer")
 
 
 def _sized(name: str, cpu: str, memory: str = "0", **spec: Any) -> Send:
@@ -187,27 +194,21 @@ def spread() -> Script:
 def storage() -> Script:
     """Pods use volumes that only some nodes reach, that only one pod may use, or that are bound when a pod has a node."""
 
-    def near(host: str) -> Object:
-        return {
-            "required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": HOSTNAME, "operator": "In", "values": [host]}]}]}
-        }
-
     def using(name: str, *claims: str) -> Send:
         return pod(name, volumes=uses(*claims))
 
+    near = {host: {"required": select_nodes(HOSTNAME, host)} for host in "abc"}
     local: dict[str, Any] = {"storageClassName": "local"}
     limit = {"drivers": [{"name": DRIVER, "nodeID": "c", "allocatable": {"count": 1}}]}
     scratch = [{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec(**local)}}}]
     setup = [
         *(*ZONES, create(Resource(STORAGE, "csinodes"), "c", spec=limit)),
-        create(STORAGE_CLASSES, "local", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer"),
-        *(
-            volume("zonal", labels={ZONE: "two"}),
-            volume("second", nodeAffinity=near("c")),
-            volume("single", mode="ReadWriteOncePod"),
-        ),
+        late_class("local"),
+        volume("zonal", labels={ZONE: "two"}),
+        volume("second", nodeAffinity=near["c"]),
+        volume("single", mode="ReadWriteOncePod"),
         *(claim("zonal", volumeName="zonal"), claim("second", volumeName="second"), claim("single", mode="ReadWriteOncePod")),
-        *(volume("local", "2Gi", nodeAffinity=near("b"), **local), volume("tiny", nodeAffinity=near("a"), **local)),
+        *(volume("local", "2Gi", nodeAffinity=near["b"], **local), volume("tiny", nodeAffinity=near["a"], **local)),
         *(claim("late", "2Gi", **local), claim("later", "2Gi", **local), claim("unbound", "9Gi")),
     ]
     actions = [
@@ -230,18 +231,14 @@ def unusable_volumes() -> Script:
     setup = [
         *(node("a"), node("b"), create(Resource(STORAGE, "csinodes"), "a", spec=limit), volume("left", mode="ReadOnlyMany")),
         create(Resource(STORAGE, "volumeattachments"), "left", spec=attachment),
-        create(STORAGE_CLASSES, "local", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer"),
+        late_class("local"),
         *(action for name in ("doomed", "thief-scratch", "surplus") for action in (volume(name), claim(name, volumeName=name))),
-        *(
-            volume("reserved", claimRef={"namespace": "default", "name": "absent"}, **late),
-            volume("raw", volumeMode="Block", **late),
-        ),
+        volume("reserved", claimRef={"namespace": "default", "name": "absent"}, **late),
+        volume("raw", volumeMode="Block", **late),
         *(volume("shared", mode="ReadOnlyMany", **late), claim("late", **late), delete(PERSISTENT_VOLUME_CLAIMS, "doomed")),
-        *(
-            volume("one", "2Gi", "ReadWriteMany", **late),
-            claim("first", "2Gi", "ReadWriteMany", **late),
-            claim("second", "2Gi", "ReadWriteMany", **late),
-        ),
+        volume("one", "2Gi", "ReadWriteMany", **late),
+        claim("first", "2Gi", "ReadWriteMany", **late),
+        claim("second", "2Gi", "ReadWriteMany", **late),
     ]
     pods = [pod(name, volumes=uses(name)) for name in ("doomed", "late")]
     pods += [pod("thief", volumes=scratch), pod("surplus", nodeSelector={HOSTNAME: "a"}, volumes=uses("surplus"))]
@@ -259,25 +256,21 @@ def changing_nodes() -> Script:
     def on(name: str, host: str, cpu: str = "2", **spec: Any) -> Send:
         return _sized(name, cpu, nodeSelector={HOSTNAME: host}, **spec)
 
-    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
     setup = *(node(name, {"disk": "fast"}) for name in "abcdef"), _sized("old", "3", nodeName="b"), pod("plain", nodeName="d")
     return scheduling(
         setup,
         together(
             on("first", "c", "1"),
-            on("wary", "d", "0", affinity=repels),
+            on("wary", "d", "0", affinity=REPELS_WEB),
             pod("fast", nodeSelector={"disk": "fast", HOSTNAME: "d"}),
         ),
         together(delete(NODES, "a"), delete(NODES, "b"), patch(NODES, "c", status={"allocatable": {"cpu": "2"}}), remove("wary")),
         together(
             node("b"), patch(NODES, "d", metadata={"labels": {"disk": "slow"}}), patch(PODS, "plain", metadata={"labels": WEB})
         ),
-        together(*(on(f"on-{host}", host) for host in "abc"), on("repelled", "d", "0", affinity=repels)),
+        together(*(on(f"on-{host}", host) for host in "abc"), on("repelled", "d", "0", affinity=REPELS_WEB)),
         pod("late", nodeSelector={"disk": "fast", HOSTNAME: "d"}),
-        together(
-            patch(NODES, "e", spec={"unschedulable": True}),
-            patch(NODES, "f", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]}),
-        ),
+        together(patch(NODES, "e", spec={"unschedulable": True}), taint("f", "NoSchedule", "x")),
         together(on("on-e", "e"), on("on-f", "f")),
     )
 
@@ -285,7 +278,6 @@ def changing_nodes() -> Script:
 def nomination() -> Script:
     """While the victims of a pod end, pods of lower and of the same priority want the capacity that is free already."""
     high = {"priorityClassName": "high"}
-    repels = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": WEB}}]}}
     setup = (
         create(PRIORITY_CLASSES, "high", value=20),
         node("a"),
@@ -293,7 +285,7 @@ def nomination() -> Script:
         _sized("lower", "1", nodeName="a"),
     )
     rivals = _sized("thief", "1"), pod("repelled", WEB), _sized("peer", "1", **high)
-    actions = _sized("urgent", "4", affinity=repels, **high), *rivals, remove("low"), remove("lower")
+    actions = _sized("urgent", "4", affinity=REPELS_WEB, **high), *rivals, remove("low"), remove("lower")
     return scheduling(setup, *actions)._replace(rules=[*RULES, placement.nominations_are_respected])
 
 
@@ -317,10 +309,9 @@ def preemption() -> Script:
 def profiles() -> Script:
     """A configuration of its own makes the scheduler pack pods tightly. They must fit all the same."""
     shape = {"shape": [{"utilization": 0, "score": 0}, {"utilization": 100, "score": 10}]}
-    zone = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["one"]}]}]}
     arguments = {
         "NodeResourcesFit": {"scoringStrategy": {"type": "RequestedToCapacityRatio", "requestedToCapacityRatio": shape}},
-        "NodeAffinity": {"addedAffinity": {REQUIRED: zone}},
+        "NodeAffinity": {"addedAffinity": {REQUIRED: select_nodes(ZONE, "one")}},
         "NodeResourcesBalancedAllocation": {"resources": [{"name": "cpu", "weight": 1}, {"name": "memory", "weight": 1}]},
         "InterPodAffinity": {"hardPodAffinityWeight": 2},
         "PodTopologySpread": {

@@ -31,8 +31,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import late_class
 from kubeproof.conformance.systems.kubernetes.scripted.walks import walk
-from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.volume_binder import volume_binder
@@ -108,14 +109,13 @@ def volume_walk() -> Script:
         )
 
     faults = None, Delay(["persistentvolumeclaims"]), Delay(["persistentvolumes"]), Fail("PUT", "persistentvolumeclaims")
-    late = create(STORAGE_CLASSES, "late", provisioner="kubernetes.io/no-provisioner", volumeBindingMode="WaitForFirstConsumer")
     actions = (
         volume("local", storageClassName="late"),
         claim("waiting", storageClassName="late"),
         *walk(40, (new_volume, new_claim, deleted), faults),
     )
     rules = *CONDUCT, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual
-    return Script(rules, [namespace("other"), late], actions, CONTROLLERS)
+    return Script(rules, [namespace("other"), late_class("late")], actions, CONTROLLERS)
 
 
 def namesake_claims() -> Script:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, owners
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, node_of, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import identities, replicas
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.rules.conduct import (
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
+    bind,
     claim_spec,
     namespace,
     new_image,
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     pod,
     report,
     scale,
+    taint,
     template,
     workload,
 )
@@ -39,7 +41,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Send,
     delete,
     patch,
-    send,
     together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.walks import (
@@ -189,8 +190,7 @@ def parallel_walk() -> Script:
 def _daemons_are_bound(history: History) -> Send:
     """Bind each pod of a DaemonSet to the node that it requires, as the scheduler does."""
     pending = [found for found in pods_of_walk(history) if not node_of(found) and not is_deleted(found)]
-    bodies = [{"metadata": {"name": name(found)}, "target": {"name": identities.target(found)}} for found in pending]
-    return together(*[send("POST", PODS, at(body, "metadata", "name"), body, "/binding") for body in bodies])
+    return together(*[bind(name(found), identities.target(found)) for found in pending])
 
 
 def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
@@ -220,7 +220,7 @@ def daemon_walk() -> Script:
 
 def surging_walk() -> Script:
     """A DaemonSet may have one pod more. It gets new templates, while pods fail and a node is tainted."""
-    closed = patch(NODES, "b", spec={"taints": [{"key": "x", "effect": "NoSchedule"}]})
+    closed = taint("b", "NoSchedule", "x")
     return _daemons(
         22, 2, together(closed, report(nth_pod(-1), "False"), new_image(DAEMON_SETS, "last")), maxUnavailable=0, maxSurge="10%"
     )
