@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import (
     check_status,
     knows_additions,
@@ -294,14 +294,19 @@ def claims_follow_the_policy(history: History) -> Finding:
     return each_of(check(found, pod, history.objects.get(CLAIMS, claim, namespace(pod))) for found, pod, claim in used)
 
 
-@on(REVISIONS, by=(STATEFUL, DAEMONS), when=DELETES, reads=("pods", "statefulsets"), source=PAGE + "#revision-history")
+@on(REVISIONS, by=(STATEFUL, DAEMONS), when=DELETES, reads=("pods", "statefulsets", "daemonsets"), source=PAGE)
 def used_revisions_stay(write: Write, history: History) -> Finding:
-    """A StatefulSet or a DaemonSet deletes no revision that one of its pods has, or that is its current one. Otherwise a pod
-    cannot come back with its template."""
+    """A StatefulSet or a DaemonSet deletes no revision that one of its pods has or that is its current one, and keeps as many
+    old ones as revisionHistoryLimit says. Otherwise a pod cannot come back with its template, or a rollback is impossible."""
     owner, revision = controller(write.value), _revision(write.value) or name(write.value)
-    versions = history.versions("statefulsets", owner) if write.actor == STATEFUL else []
+    versions = history.versions(WORKLOADS[write.actor], owner)
     if {at(found, "status", "currentRevision") for found in versions} == {revision}:
         return Violation("an unused revision", "the current one")
+    deleted = {uid(write.value), *own_deletions(write, history)}
+    kept = {uid(it): it["data"] for it in history.controlled_versions(REVISIONS, owner) if uid(it) not in deleted}
+    least = min((found["spec"].get("revisionHistoryLimit", 10) for found in versions), default=-1)
+    if len(kept) <= least and write.value["data"] not in kept.values():
+        return Violation(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
     caches = history.recent_controlled("pods", owner)
     users = ([name(pod) for pod in pods if _revision(pod) == revision and not has_ended(pod)] for pods in caches)
     return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)

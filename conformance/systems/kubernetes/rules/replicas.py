@@ -23,11 +23,10 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
 
-SETS = {"replicaset-controller": "replicasets", "replication-controller": "replicationcontrollers"}
-"""The kind that each controller reconciles."""
+SETS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
 DEPLOYER = "deployment-controller"
 SET_PAGE, PAGE = "concepts/workloads/controllers/replicaset/", "concepts/workloads/controllers/deployment/"
 on_replicas = partial(on, "pods", by=SETS, reads="replicasets", source=SET_PAGE + "#how-a-replicaset-works")
@@ -185,7 +184,7 @@ def _caches(write: Write, history: History) -> list[list[Object]]:
     def is_observed(earlier: Write) -> bool:
         # An update has the resourceVersion of the last status, and a revision is one more than the highest in the cache.
         is_status = earlier.actor in SETS and uid(earlier.value) == uid(write.value)
-        return is_status or _noted(earlier.old, "revision") < _noted(write.new, "revision") - 1 <= _noted(earlier.new, "revision")
+        return is_status or _noted(earlier.old, "revision") < _noted(earlier.new, "revision") == _noted(write.new, "revision") - 1
 
     return [*history.recent_controlled("replicasets", controller(write.value), is_observed)]
 
