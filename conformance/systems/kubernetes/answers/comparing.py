@@ -2,7 +2,41 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.format import Named
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.format import Rejected
+from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import shown
+
+
+class Agreement(NamedTuple):
+    """The property that a recording agrees with the reference."""
+
+    id: str
+    sentence: str
+
+
+class Mismatch(Rejected):
+    """A recorded value that differs from that of the reference. `where` leads people to it, and `place` does so in JSON."""
+
+    def __init__(
+        self, same: Agreement, line: int, where: Iterable[str], place: Mapping[str, object], expected: object, seen: object
+    ) -> None:
+        values = {"expected": shortened(shown(expected)), "seen": shortened(shown(seen))}
+        self._line = line
+        self._facts = {"line": line, **place, **values}
+        self._what = f"{': '.join(filter(None, where))}: expected {values['expected']}, got {values['seen']}"
+        super().__init__(same.id, self._what)
+
+    @property
+    def message(self) -> str:
+        """One sentence for people."""
+        return f"line {self._line}: {self._what}"
+
+    def details(self, path: str) -> dict[str, Any]:
+        """For the details of a result."""
+        return self._facts | {"evidence": [{"file": path, "line": self._line, "what": self._what}]}
 
 
 class ComparingChecker:
@@ -10,11 +44,11 @@ class ComparingChecker:
 
     assumptions = 0
 
-    def __init__(self, same: Named, lacking: str) -> None:
+    def __init__(self, same: Agreement, lacking: str) -> None:
         self.events, self.has_compared = 0, False
         self._same, self._lacking = same, lacking
 
-    def judged(self) -> tuple[Named, ...]:
+    def judged(self) -> tuple[Agreement, ...]:
         """The property, if it was checked."""
         return (self._same,) if self.has_compared else ()
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime, timedelta
+from itertools import count
 from random import Random
 from typing import Any, NamedTuple
 
@@ -18,8 +19,10 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form impo
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
+from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.access import Access, Authorization
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options
@@ -27,6 +30,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage import is_exact
 from kubeproof.impl.apiserver.watch import Event, Watch
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
+from kubeproof.impl.client.times import timestamp
 
 JSON = "application/json"
 
@@ -56,17 +60,6 @@ class Exchange(Struct):
         return f"request {self.i}: {self.method} {self.path}" if self.method else f"end of watch {self.close}"
 
 
-class Clock:
-    """A second passes with each reading."""
-
-    def __init__(self) -> None:
-        self._time = datetime(2026, 1, 1, tzinfo=UTC)
-
-    def __call__(self) -> str:
-        self._time += timedelta(seconds=1)
-        return self._time.strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
 class OpenWatch(NamedTuple):
     """`version` is that of the bookmark after the initial events, if it may be any of several."""
 
@@ -89,7 +82,9 @@ class ApiChecker(ComparingChecker):
 
     def __init__(self, authorization: Authorization = "AlwaysAllow") -> None:
         super().__init__(SAME_ANSWERS, "the trace has no response")
-        self._clock = Clock()
+        seconds = count(BEGIN + 1)
+        self._clock: Callable[[], str] = lambda: timestamp(next(seconds))
+        """A second passes with each reading."""
         self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(authorization))
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
@@ -155,7 +150,10 @@ class ApiChecker(ComparingChecker):
         version = self._version(request)
         if version is None or is_exact(list_options(request.query, target.kind.strategy)):
             return answer
-        wanted, seen = int(request.query["resourceVersion"]), self._comparison.newest(_version_of(recorded))
+        wanted, seen = (
+            int(request.query["resourceVersion"]),
+            self._comparison.newest(str(at(recorded, "metadata", "resourceVersion"))),
+        )
         if max(wanted, 1) <= seen < version.least:
             limit = request.query.get("limit", "0") if wanted else "0"
             old = {"resourceVersion": str(seen), "resourceVersionMatch": "Exact", "limit": limit}
@@ -194,9 +192,3 @@ def _normal_form(recorded: Any) -> Any:
         return normal_form(recorded)
     except (AttributeError, LookupError, TypeError, ValueError):
         return recorded
-
-
-def _version_of(recorded: Any) -> str:
-    """The resourceVersion of a recorded list; "" if it has none."""
-    metadata = recorded.get("metadata") if isinstance(recorded, dict) else None
-    return str(metadata.get("resourceVersion", "")) if isinstance(metadata, dict) else ""

@@ -3,21 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.format import Rejected
-from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference, shown
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference
+from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, Mismatch
 
-
-class AnswersProperty(NamedTuple):
-    """A property of a recording."""
-
-    id: str
-    sentence: str
-
-
-SAME_ANSWERS = AnswersProperty("same_answers", "Every response is one that the reference may give.")
+SAME_ANSWERS = Agreement("same_answers", "Every response is one that the reference may give.")
 
 
 class Asked(NamedTuple):
@@ -27,37 +18,22 @@ class Asked(NamedTuple):
     request: str
 
 
-class OtherAnswer(Rejected):
+class OtherAnswer(Mismatch):
     """An answer that differs from that of the reference. `excluded_by` are the earlier requests that exclude it, if known."""
 
     def __init__(self, line: int, request: str, difference: Difference, excluded_by: Sequence[Asked] | None = None) -> None:
-        super().__init__(SAME_ANSWERS.id, request)
+        field, expected, seen = difference
+        super().__init__(SAME_ANSWERS, line, (request, field), {"request": request, "field": field}, expected, seen)
+        self._asked = Asked(line, request)
         self._excluded_by = excluded_by
-        self._line, self._request, self._field = line, request, difference.field
-        self._expected, self._seen = shortened(shown(difference.expected)), shortened(shown(difference.seen))
 
-    @property
-    def message(self) -> str:
-        """One sentence for people."""
-        return f"line {self._line}: {self._request}: {self._field}: expected {self._expected}, got {self._seen}"
-
-    def details(self, path: str) -> dict[str, object]:
+    def details(self, path: str) -> dict[str, Any]:
         """For the details of a result."""
-        what = f"{self._request}: {self._field}: expected {self._expected}, got {self._seen}"
-        others = self._excluded_by or ()
-        core = {"core": [_in_order(each) for each in (*others, Asked(self._line, self._request))]}
-        return {
-            "line": self._line,
-            "request": self._request,
-            "field": self._field,
-            "expected": self._expected,
-            "seen": self._seen,
-            "evidence": [
-                {"file": path, "line": self._line, "what": what},
-                *({"file": path, "line": line, "what": request} for line, request in others),
-            ],
-            **(core if self._excluded_by is not None else {}),
-        }
+        details = super().details(path)
+        if self._excluded_by is not None:
+            details["evidence"] += [{"file": path, "line": line, "what": request} for line, request in self._excluded_by]
+            details["core"] = [_in_order(each) for each in (*self._excluded_by, self._asked)]
+        return details
 
 
 def _in_order(asked: Asked) -> dict[str, object]:

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import zip_longest
-from typing import Any, NamedTuple
+from typing import Any
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.format import CannotBeJudged, Rejected
-from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described, shown
-from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
+from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
+from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import differences, new_cloud
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Found, Names, UnknownUid
 from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import BINDER
@@ -29,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import 
 )
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster, Sent
 from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
+from kubeproof.conformance.systems.kubernetes.objects.fields import items, uid
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle
@@ -57,58 +57,15 @@ LONGEST_S = 30.0
 ONLY_THERE = ("kube-root-ca.crt", "default")
 """Objects of every namespace, which are listed only in recordings about them."""
 ABOUT_THEM = ("serviceaccount", "namespace")
+SAME_AT_REST = Agreement("same_at_rest", "After each step the cluster converges to the same state.")
 
 
-class ControllersProperty(NamedTuple):
-    """A property of a recording."""
+class Difference(Mismatch):
+    """Something in which the state after a step differs from that of the reference."""
 
-    id: str
-    sentence: str
-
-
-SAME_AT_REST = ControllersProperty("same_at_rest", "After each step the cluster converges to the same state.")
-
-
-class Difference(NamedTuple):
-    """Something in which the recording differs from the reference."""
-
-    line: int
-    step: int
-    object: str
-    field: str
-    expected: Any
-    seen: Any
-
-
-class OtherState(Rejected):
-    """The recording shows another state than the reference."""
-
-    def __init__(self, found: Difference) -> None:
-        super().__init__(SAME_AT_REST.id, found.object)
-        self._found = found
-        self._expected, self._seen = shortened(shown(found.expected)), shortened(shown(found.seen))
-
-    @property
-    def message(self) -> str:
-        """One sentence for people."""
-        return f"line {self._found.line}: {self._what}"
-
-    def details(self, path: str) -> Mapping[str, object]:
-        """For the details of a result."""
-        return {
-            "line": self._found.line,
-            "step": self._found.step,
-            "object": self._found.object,
-            "field": self._found.field,
-            "expected": self._expected,
-            "seen": self._seen,
-            "evidence": [{"file": path, "line": self._found.line, "what": self._what}],
-        }
-
-    @property
-    def _what(self) -> str:
-        where = [f"step {self._found.step}", self._found.object, self._found.field]
-        return f"{': '.join(filter(None, where))}: expected {self._expected}, got {self._seen}"
+    def __init__(self, line: int, step: int, object_: str, field: str, expected: object, seen: object) -> None:
+        place = {"step": step, "object": object_, "field": field}
+        super().__init__(SAME_AT_REST, line, (f"step {step}", object_, field), place, expected, seen)
 
 
 class ControllersChecker(ComparingChecker):
@@ -118,8 +75,7 @@ class ControllersChecker(ComparingChecker):
         super().__init__(SAME_AT_REST, "no step has a converged object, a write, or a request to a listed kind")
         self._header = header
         self._cluster, self._names = Cluster(), Names()
-        roles = self._cluster.send(get(resource_of(KINDS_BY_NAME["ClusterRole"]).everywhere)).body["items"]
-        self._roles = {each["metadata"]["uid"] for each in roles}
+        self._roles = {*map(uid, self._list("ClusterRole"))}
         """Those that every API server has."""
         self._user = User(self._cluster, self._names, header.namespaces[0], new_cloud(NODES) if header.cloud else None)
         for namespace in header.namespaces:
@@ -134,7 +90,7 @@ class ControllersChecker(ComparingChecker):
         self._cluster.writes = []
 
     def take(self, line: int, step: Step) -> None:
-        """Take a step and compare. Raises OtherState or CannotBeJudged."""
+        """Take a step and compare. Raises Difference or CannotBeJudged."""
         self._cluster.run_for(PAUSE_S)
         begin = self._cluster.now
         if self._user.cloud:
@@ -144,16 +100,16 @@ class ControllersChecker(ComparingChecker):
             past = self._cluster.now - begin
             self._cluster.rest(max(0, (step.seconds or 0) - past), (step.seconds or LONGEST_S) + 2)
         except Unrest as problem:
-            raise OtherState(Difference(line, step.number, "", "", "a converged state", Described(str(problem)))) from None
+            raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
         except (KeyError, TypeError, AttributeError) as error:
             raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
         sent, self._cluster.writes = self._cluster.writes, []
         objects = self._objects()
         state = self._names.rest(step.number, objects)
         for difference in self._differences(line, step, answers, state, self._names.whole(objects)):
-            raise OtherState(difference)
+            raise difference
         for difference in self._changes(line, step, sent):
-            raise OtherState(difference)
+            raise difference
         self.has_compared |= self._has_facts(step)
         self.events += 1
 
@@ -166,14 +122,11 @@ class ControllersChecker(ComparingChecker):
 
     def _objects(self) -> list[Found]:
         """All objects that a recording lists."""
-        found = []
-        for name in self._header.kinds:
-            kind = KINDS_BY_NAME[name]
-            for value in self._cluster.send(get(resource_of(kind).everywhere)).body["items"]:
-                each = Found(name, value)
-                if self._is_listed(each):
-                    found.append(each)
-        return found
+        found = [Found(kind, value) for kind in self._header.kinds for value in self._list(kind)]
+        return [*filter(self._is_listed, found)]
+
+    def _list(self, kind: str) -> list[Object]:
+        return items(self._cluster.send(get(resource_of(KINDS_BY_NAME[kind]).everywhere)).body, "items")
 
     def _is_listed(self, each: Found) -> bool:
         if each.kind == "Namespace":

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.answers.controllers.normal_form import clean, normal_form
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Object
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.metadata import GENERATED, PREFIX_MAX
 
 SUFFIX = re.compile(f"[{GENERATED}]{{5}}")
@@ -28,20 +29,17 @@ class Found(NamedTuple):
     @property
     def namespace(self) -> str:
         """Its namespace, or ""."""
-        namespace: str = self.value["metadata"].get("namespace", "")
-        return namespace
+        return fields.namespace(self.value)
 
     @property
     def name(self) -> str:
         """Its name in the cluster."""
-        name: str = self.value["metadata"]["name"]
-        return name
+        return fields.name(self.value)
 
     @property
     def uid(self) -> str:
         """Its uid."""
-        uid: str = self.value["metadata"]["uid"]
-        return uid
+        return fields.uid(self.value)
 
 
 class UnknownUid(str):
@@ -100,7 +98,7 @@ class Names:
 
     def _note_hashes(self, found: list[Found]) -> None:
         for each in sorted(found, key=lambda each: each.value["metadata"]["creationTimestamp"]):
-            labels = each.value["metadata"].get("labels") or {}
+            labels = fields.labels(each.value)
             for label in HASHES.get(each.kind, ()):
                 if label in labels and labels[label] not in self._hashes:
                     self._hashes[labels[label]] = f"#{len(self._hashes) + 1}"
@@ -176,7 +174,7 @@ def _has_address(each: Found) -> bool:
 
 def _depths(found: list[Found]) -> dict[str, int]:
     """How many owners an object has above it, by its uid. Slices, which name pods, come last."""
-    owners = {each.uid: [owner["uid"] for owner in each.value["metadata"].get("ownerReferences") or ()] for each in found}
+    owners = {each.uid: [owner["uid"] for owner in fields.owners(each.value)] for each in found}
     depths = {each.uid: len(found) if each.kind == "EndpointSlice" else 0 for each in found}
     for _ in found:  # owners may be in a circle
         deeper = {

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import count
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import has
 from kubeproof.impl.client.conditions import Condition, with_conditions
 from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent
 from kubeproof.impl.client.manager import ControllerManager
@@ -105,9 +106,6 @@ def reported(pod: Object, containers: Containers, address: str, now: float) -> O
     if containers.phase != "Pending":
         status |= {"podIP": known, "podIPs": [{"ip": known}]}
     shown = pod | {"status": pod["status"] | status}
-    if containers.ready_since:  # also if it was ready before
-        others = [each for each in pod["status"].get("conditions") or () if each["type"] != "Ready"]
-        shown["status"]["conditions"] = others
     return with_conditions(shown, [Condition("Ready", str(is_ready))], since)
 
 
@@ -136,7 +134,7 @@ def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: f
     ends = _end(image, pod)
     if ends and containers.phase == "Running" and pod["status"]["phase"] == "Running":
         containers = machine.containers[uid] = ends
-    if _shown(pod) != containers[:2]:
+    if (pod["status"]["phase"], has(pod, "Ready")) != containers[:2]:
         yield from _report(pod, containers, machine, now)
     return None
 
@@ -147,12 +145,6 @@ def _end(image: str, pod: Object) -> Containers | None:
     if image == "fails" or (image == "fails-1" and index == "1"):
         return Containers("Failed", is_ready=False, exit_code=1)
     return Containers("Succeeded", is_ready=False) if image in ("done", "fails-1") else None
-
-
-def _shown(pod: Object) -> tuple[str, bool]:
-    conditions = pod["status"].get("conditions") or ()
-    is_ready = any(each["type"] == "Ready" and each["status"] == "True" for each in conditions)
-    return pod["status"]["phase"], is_ready
 
 
 def _report(pod: Object, containers: Containers, machine: Machine, now: float) -> Any:

@@ -59,13 +59,13 @@ class User:
         answer = self._cluster.send(create(path, {"apiVersion": kind.api_version, **value}))
         if "status" in value and answer.code < 300:
             address = f"{path}/{answer.body['metadata']['name']}/status"
-            self._patch_at(address, {"status": value["status"]}, MERGE)
+            self._send("PATCH", address, {"status": value["status"]}, MERGE)
         return answer
 
     def _patch(self, kind: str, name: str, patch: Any, subresource: str = "", type: str = "") -> Response:  # noqa: A002
         content_type = CONTENT_TYPES.get(type or ("json" if isinstance(patch, list) else ""), MERGE)
         path = self._path(kind, name) + (f"/{subresource}" if subresource else "")
-        return self._patch_at(path, self._filled(patch), content_type)
+        return self._send("PATCH", path, self._filled(patch), content_type)
 
     def _delete(self, kind: str, name: str, **options: Any) -> Response:
         return self._send("DELETE", self._path(kind, name), {"kind": "DeleteOptions", "apiVersion": "v1", **options})
@@ -140,9 +140,6 @@ class User:
         namespace, _, name = name.rpartition("/")
         namespace = (namespace or self._namespace) if found.namespaced else ""
         return resource_of(found).path(namespace, self._names.actual(kind, namespace, name))
-
-    def _patch_at(self, path: str, patch: Any, content_type: str) -> Response:
-        return self._send("PATCH", path, patch, content_type)
 
     def _send(self, method: str, path: str, body: Any, content_type: str = "application/json") -> Response:
         headers = {"content-type": content_type, "user-agent": "user"}
