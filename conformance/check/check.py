@@ -78,7 +78,7 @@ def check_file(
         if isinstance(row, WholeFormat):
             chosen = row if model is None else _with_model(path, row, model)
             return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
-        return row.name, lambda: _opened(row, path, first, blocks, limits)
+        return row.name, lambda: _opened(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
 
     return _check(path, format_, recognised, limits, all_violations=all_violations)
 
@@ -91,6 +91,8 @@ def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
 def _keywords(path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None) -> dict[str, Any]:
     if not isinstance(row, Format) and row.takes_invariants:
         return {"invariants": invariants, "cache_lag_s": cache_lag_s}
+    if isinstance(row, Format) and row.takes_cache_lag and not invariants:
+        return {"cache_lag_s": cache_lag_s}
     if invariants or cache_lag_s is not None:
         options = "--always and --eventually" if invariants else "--cache-lag"
         raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")

@@ -77,6 +77,8 @@ class Campaign:
         """Why no fault was tried."""
         self.applicable: list[Case] = []
         """The tests with faults, also those that the user has not selected."""
+        self.checked_rules: set[str] = set()
+        """The rules of Kubernetes that a write of some test could have violated."""
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._limits = limits
@@ -347,6 +349,7 @@ class Campaign:
         executor = (None if is_local else self.options.cluster) or Processes(jobs or self.jobs)
         for outcome in executor.over(self._tester, tasks, self._limits.check):
             self.runs += 1
+            self.checked_rules |= outcome.record.checked_rules
             self.processor_s += outcome.record.processor_s
             yield outcome
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
-from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import request_of, value_of
@@ -126,7 +126,7 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
                 yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
 
 
-def _event(write: Write, test: OperatorTest) -> Event:
+def _event(write: RecordedWrite, test: OperatorTest) -> Event:
     change = of_change(write.old, write.new)
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness import record as raw
-from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.masks import Place
 from kubeproof.conformance.operators.states import OF_SETUP, Normaliser, RandomNames, State, is_derived
 from kubeproof.impl.apiserver.strategy import Object
@@ -35,7 +35,7 @@ class Observer:
         """The objects that the operator or the plan has written. The others follow from these."""
         self._initial: dict[Key, Object | None] = {}
 
-    def follow(self, write: Write) -> None:
+    def follow(self, write: RecordedWrite) -> None:
         """Take note of a write."""
         self._initial.setdefault(write.key, write.old)
         self.normaliser.observe(subject_of(write))
@@ -95,12 +95,12 @@ class Observation(NamedTuple):
         return found
 
 
-def subject_of(write: Write) -> Object:
+def subject_of(write: RecordedWrite) -> Object:
     """The object after a write, or before its deletion."""
     return write.new or write.old or {}
 
 
-def _counts(writes: Sequence[Write], normaliser: Normaliser) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
+def _counts(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
     """Count creations and deletions, except for two that no operator can avoid, and their dependents.
 
     A cache may still have an owner that is deleted, and the garbage collector removes what is created for it. And nothing fences
@@ -126,7 +126,7 @@ def _counts(writes: Sequence[Write], normaliser: Normaliser) -> tuple[Counter[tu
     return counts, frozenset(undone)
 
 
-def _rewrites(writes: Sequence[Write], normaliser: Normaliser) -> Iterator[Rewrite]:
+def _rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterator[Rewrite]:
     for write in writes:
         if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
             if all(write.old.get(key) == each for key, each in write.new.items() if key not in ("status", "metadata")):

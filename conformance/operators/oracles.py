@@ -56,6 +56,8 @@ class Oracles(NamedTuple):
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = happened(record)
         found = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
+        for rule, (step, sentence) in record.violated_rules.items():
+            found.append(Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step))
         if newer := sorted(run.newer - reference.newer):
             effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
             found.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))

@@ -238,7 +238,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
 
 
 def _properties(campaign: Campaign, verdict: Verdict, message: str) -> dict[str, object]:
-    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants)]
+    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
     failures = [each.failure for each in campaign.ledger.having(Status.CONFIRMED) if each.failure]
     violated = [finding.property for failure in failures for finding in failure.findings]
     reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message

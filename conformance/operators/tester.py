@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.operators import states
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest
-from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, State, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.observation import Observer
 from kubeproof.conformance.operators.oracles import Oracles, happened, invariant
 from kubeproof.conformance.operators.reference import Reference
@@ -120,7 +120,7 @@ class _Judge:
         self._is_first = True
         self._judged: dict[int, tuple[State, states.State]] = {}
 
-    def violated(self, objects: Mapping[Key, Object], write: Write) -> Sequence[str]:
+    def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         self._observer.follow(write)
         for each in self._tester.invariants:
             is_affected = self._is_first or write.key.resource in map(_resource, each.kinds)

@@ -72,6 +72,7 @@ class Format(NamedTuple):
     named `run`, one for each `system` whose Runs are judged. `merge` opens the recordings of several servers as one. `remark`
     returns what people should know of a recording with this first line. `open_by_rules` replaces `open` if the user chooses
     one of several sets of rules. If it `takes_clock_skew`, `merge` has a further argument `clock_skew`, in seconds.
+    If it `takes_cache_lag`, `open` has the further argument `cache_lag_s`.
     """
 
     name: str
@@ -83,6 +84,7 @@ class Format(NamedTuple):
     remark: Callable[[bytes], str] = lambda _: ""
     open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
     takes_clock_skew: bool = False
+    takes_cache_lag: bool = False
 
 
 class Evidence(NamedTuple):

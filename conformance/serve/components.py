@@ -12,6 +12,7 @@ from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.impl.client.process import Start
+from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
 from kubeproof.impl.node import Kubelet
@@ -33,8 +34,9 @@ def control_plane(
     rules: Sequence[Rule] = (),
     *,
     is_reversed: bool = False,
+    cloud: Cloud | None = None,
 ) -> tuple[Start, ...]:
-    """The controllers, the scheduler, a kubelet for each node, and a cloud in which the nodes are instances.
+    """The controllers, the scheduler, a kubelet for each node, and a `cloud` in which the nodes are instances.
 
     Components that run elsewhere are left out by their names, which are those of their leases. `root_ca` has the certificates
     with which pods verify the API server. `rules` say how the containers of some images behave. With `is_reversed`,
@@ -44,7 +46,8 @@ def control_plane(
     for machine in found:
         machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
-    masters = master(cloud_of(found), random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed)
+    cloud = cloud or cloud_of(found)
+    masters = master(cloud, random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed)
     starts = [each.start for each in masters if each.lease not in without]
     starts += [partial(Kubelet, each) for each in found]
     return tuple(reversed(starts) if is_reversed else starts)

@@ -5,23 +5,38 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from math import inf
 from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, Order
-from kubeproof.conformance.operators.harness.record import USER, Key, State, Write
-from kubeproof.conformance.operators.harness.store import LEADER, LEASES, ORIGIN, Change, ObservedStore, Origin, content
+from kubeproof.conformance.operators.harness.record import USER, Key, RecordedWrite, State
+from kubeproof.conformance.operators.harness.server import (
+    LEADER,
+    LEASES,
+    ORIGIN,
+    UNRECORDED,
+    Origin,
+    Server,
+    content,
+    is_lock,
+    key_of,
+    only_updates_times,
+)
 from kubeproof.conformance.serve.components import Components, control_plane
 from kubeproof.conformance.serve.handler import Clock, Handler, present
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
+from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write, actor_of
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, MACHINES, REFERENCE
+from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
@@ -30,9 +45,11 @@ from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Running, Start
 from kubeproof.impl.client.requests import Resource, merge
 from kubeproof.impl.client.times import micro_timestamp, timestamp
-from kubeproof.impl.control_plane.components import machines
+from kubeproof.impl.control_plane.components import cloud_of, machines
+from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.node import Kubelet
-from kubeproof.impl.store.backend import Committed
+from kubeproof.impl.node.machine import POD_ADDRESSES
+from kubeproof.impl.store.backend import Backend, Committed
 from kubeproof.impl.store.requests import PutRequest
 
 PERIODIC = frozenset(
@@ -55,21 +72,28 @@ FOLLOW_UP_S = 15
 
 REVISIONS_SKIPPED_MAX = 31
 """The seed shifts all resourceVersions, so that copies of them differ between tests without faults, too."""
+RULES = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES, REFERENCE))
+"""Those about converged states are never called: the clock does not jump to all timers, and a webhook may block a controller."""
 
 
 class Snapshot(NamedTuple):
-    """The content of the store after the setup, its recorded objects, and the time of the components then."""
+    """The content of the store after the setup, its recorded objects, and the time of the components then.
+
+    `creations` has all objects, also the locks, for the history of the rules.
+    """
 
     content: Committed | None = None
     objects: Mapping[Key, Object] = {}
     now: float = 0.0
+    creations: Sequence[Write] = ()
 
 
 class _Handler(Handler):
     """Attributes the requests of built-in components to them."""
 
     def begin(self, request: Request) -> tuple[int, Response | asyncio.Task[Response]]:
-        token = ORIGIN.set(ORIGIN.get() or Origin(request.headers.get("user-agent", ""), attributes_of(request, ADMIN).verb))
+        origin = ORIGIN.get() or Origin(request.headers.get("user-agent", ""), attributes_of(request, ADMIN).verb)
+        token = ORIGIN.set(origin._replace(request=request))
         try:
             return super().begin(request)
         finally:
@@ -81,28 +105,35 @@ class Cluster:
 
     def __init__(self, operator: Operator, snapshot: Snapshot, root_ca: str, order: Order = "forward", seed: int = 0) -> None:
         self.step = 0
-        self.writes: list[Write] = []
+        self.writes: list[RecordedWrite] = []
         self.locks: dict[Key, Object] = {}
         self.versions: list[int] = []
         """The revision of the store after each write."""
         self.now = max(time.time(), snapshot.now)
         self._horizon = self._awake_until = self._follow_up = self.now
         self._rollout_at = 0.0
-        self._store = ObservedStore(snapshot.content)
+        self._store = store.Server.alone(backend=Backend(committed=snapshot.content))
         for _ in range(seed % REVISIONS_SKIPPED_MAX):
             self._store.do(PutRequest(b"skipped"), 0)
         self.objects = dict(snapshot.objects)
         self._base = dict(self.objects)
-        self._store.observe = self._observe
+        self.machines = machines(operator.nodes)
+        cloud, flags = cloud_of(self.machines), Flags(DEFAULT.node_monitor_grace_period, POD_ADDRESSES)
+        self.monitor = Monitor(RULES, History(self.now, cloud, {each.name: each for each in self.machines}, flags=flags))
+        for write in snapshot.creations:
+            self.monitor.history.add(write)
+        self.violated_rules: dict[str, tuple[int, str]] = {}
         clock = Clock(present)
         access, start = Access("RBAC"), run_events.Options(seed=seed, time=clock.time, revision=self.revision)
         # A snapshot has the uids of one generator, which no test may draw again.
-        self.server = Alone(clock, Random(f"{seed} {self.revision}"), self._store, libraries=LIBRARIES, access=access)
+        self.server = Server(clock, Random(f"{seed} {self.revision}"), self._observe, store=self._store, access=access)
         self.handler = _Handler(self.server, clock, lambda: None, Recording(None, start))
-        self.machines = machines(operator.nodes)
         self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
         # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
-        starts = control_plane(self.machines, Random(0), root_ca=root_ca, rules=operator.images, is_reversed=order == "reverse")
+        is_reversed = order == "reverse"
+        starts = control_plane(
+            self.machines, Random(0), root_ca=root_ca, rules=operator.images, is_reversed=is_reversed, cloud=cloud
+        )
         self.components = Components([partial(self._started, each) for each in starts], self.handler, lambda: self.now)
 
     @property
@@ -126,12 +157,15 @@ class Cluster:
         """Run the components until they are done, and take the result as the state from which the test begins."""
         self.begin_step(0)
         self.components.converge(self.jump, syncs=True)
+        self.note_settled()
         self._base, self.writes, self.versions = dict(self.objects), [], []
         self.begin_step(0)
 
     def snapshot(self) -> Snapshot:
         """What another cluster can start from."""
-        return Snapshot(self._store.backend.written(), dict(self.objects), self.now)
+        latest = [version.write for versions in self.monitor.history.store.latest.values() for version in versions.values()]
+        creations = [write._replace(old=None, request=NO_REQUEST) for write in latest if write.new]
+        return Snapshot(self._store.backend.written(), dict(self.objects), self.now, creations)
 
     def state(self) -> State:
         """The objects that differ from those at the beginning."""
@@ -187,23 +221,45 @@ class Cluster:
 
     # ---- writes
 
-    def _observe(self, change: Change, version: int) -> None:
-        origin = ORIGIN.get() or Origin(USER, "apply")
-        found = self.locks if change.is_lock else self.objects
-        old = found.pop(change.key, None)
-        if change.new:
-            found[change.key] = change.new
-        is_heartbeat = origin.actor.startswith("kubelet/") and change.key.resource == "nodes" and change.only_updates_times
-        if change.is_lock or is_heartbeat:
+    def note_settled(self) -> None:
+        """Note that no component has work. Unless one waits for a webhook, all their caches have the present state."""
+        self._check_rules(None)
+        if not self.handler.is_waiting:
+            self.monitor.history.forget_until(inf)
+
+    def _check_rules(self, write: Write | None) -> None:
+        """Check the calls that the cloud has got meanwhile, and then a write."""
+        monitor, history = self.monitor, self.monitor.history
+        history.now = self.now
+        while history.cloud.changes:
+            call = history.cloud.changes.pop(0)
+            monitor.note(RULES.check_event(CLOUD, call, history), call)
+        if write:
+            monitor.add(write)
+        for id_, sentence in monitor.violations.items():
+            self.violated_rules.setdefault(id_, (self.step, sentence))
+
+    def _observe(self, change: Write) -> None:
+        origin, key = ORIGIN.get() or Origin(USER, "apply"), key_of(change)
+        if key.resource in UNRECORDED:
             return
-        write = Write(self.step, origin.actor, origin.verb, change.key, old, change.new)
+        # The operator is an actor of its own, whichever user agent it sends.
+        self._check_rules(change._replace(actor=actor_of(origin.actor), request=origin.request))
+        found = self.locks if is_lock(change) else self.objects
+        old = found.pop(key, None)
+        if change.new:
+            found[key] = change.new
+        is_of_node = origin.actor.startswith("kubelet/") and change.kind == "nodes"
+        if is_lock(change) or (is_of_node and only_updates_times(change.old, change.new)):
+            return
+        write = RecordedWrite(self.step, origin.actor, origin.verb, key, old, change.new)
         write = origin.completes(write) if origin.completes else write
         if origin.completes or origin.actor == USER:
             self._follow_up = self.now + FOLLOW_UP_S
         if origin.completes and write.starts_rollout:
             self._rollout_at = time.time()
         self.writes.append(write)
-        self.versions.append(version)
+        self.versions.append(change.revision)
 
 
 def _is_unscheduled(value: Object) -> bool:

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Operator, Point
-from kubeproof.conformance.operators.harness.record import USER, Record, Write
+from kubeproof.conformance.operators.harness.record import USER, Record, RecordedWrite
 from kubeproof.conformance.systems.kubernetes.objects.sentences import named
 
 AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
@@ -72,7 +72,7 @@ def second_faults(operator: Operator, record: Record) -> list[Fault]:
     return [*_at_writes(points, record), *later]
 
 
-def stale_position(writes: Sequence[Write], fault: Fault) -> int | None:
+def stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
     """The index of the first write that the API server of a stale restart has not seen; None if there are too few."""
     own = [index for index, each in enumerate(writes) if each.key.resource == fault.resource]
     essential = [index for index in own if _is_essential(writes[index])]
@@ -83,7 +83,7 @@ def stale_position(writes: Sequence[Write], fault: Fault) -> int | None:
     return own[own.index(essential[fault.changes - 1]) + 1]
 
 
-def _points(writes: Iterable[Write]) -> Iterator[tuple[Point, Point]]:
+def _points(writes: Iterable[RecordedWrite]) -> Iterator[tuple[Point, Point]]:
     """Each point with and without the name of its object. An operator may invent another name in each run."""
     counts = Counter[Point]()
     for point in (each.point for each in writes if each.point):
@@ -108,7 +108,7 @@ def _at_steps(steps: int, record: Record) -> Iterator[Fault]:
         yield from (each for each in _stale_restarts(steps, record.writes, resource) if each.step >= since)
 
 
-def _stale_restarts(steps: int, writes: Sequence[Write], resource: str) -> Iterator[Fault]:
+def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) -> Iterator[Fault]:
     """Back to the beginning of each step; and for the kinds that the user writes, from the end back to each version."""
     own = [each for each in writes if each.key.resource == resource]
     essential = [each for each in own if _is_essential(each)]
@@ -125,7 +125,7 @@ def _stale_restarts(steps: int, writes: Sequence[Write], resource: str) -> Itera
     yield from found.values()
 
 
-def _is_essential(write: Write) -> bool:
+def _is_essential(write: RecordedWrite) -> bool:
     """Whether a write changes more than the status."""
     if not (write.old and write.new):
         return True

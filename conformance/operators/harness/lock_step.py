@@ -15,9 +15,9 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, until_idle
 from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.replica import Replica
+from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED
 from kubeproof.conformance.operators.harness.service import Outcome, Service
 from kubeproof.conformance.operators.harness.silence import Silence
-from kubeproof.conformance.operators.harness.store import LEASES, UNRECORDED
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.impl.apiserver.messages import Response
 
@@ -96,6 +96,7 @@ class LockStep:
                     has_more = await self.drain()
                 seen = len(self._cluster.writes)
             turns = None
+            self._cluster.note_settled()
             if self.is_too_stale or not (has_more or is_active or self._cluster.handler.is_waiting):
                 return
 

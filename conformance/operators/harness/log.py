@@ -8,7 +8,7 @@ from typing import Literal
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Entry, Judge, Reason
 from kubeproof.conformance.operators.harness.replica import Replica
-from kubeproof.conformance.operators.harness.store import Change
+from kubeproof.conformance.operators.harness.server import only_updates_times
 
 LINES_MAX = 400
 """Of the log lines and error responses of a step, so many are kept from its beginning, and as many from the end of the test."""
@@ -65,7 +65,7 @@ class Log:
         for write in self._cluster.writes[self.judged :]:
             self.judged += 1
             self._writes[write.step] += write.actor == OPERATOR
-            has_changed = has_changed or not Change(write.key, write.old, write.new).only_updates_times
+            has_changed = has_changed or not only_updates_times(write.old, write.new)
             if write.new:
                 self._objects[write.key] = write.new
             else:

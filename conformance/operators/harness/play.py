@@ -15,9 +15,9 @@ from kubeproof.conformance.operators.harness.log import Ended, Log
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
+from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
 from kubeproof.conformance.operators.harness.steps import NotPossible, rejection, request_for, title
-from kubeproof.conformance.operators.harness.store import Origin
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
 
@@ -103,6 +103,8 @@ class Play:
             longest_silence_s=max(self._log.silences_s, default=0.0),
             total_silence_s=sum(self._log.silences_s),
             processor_s=self._deployment.processor_s,
+            checked_rules=frozenset(self._cluster.monitor.checked),
+            violated_rules=self._cluster.violated_rules,
         )
 
     # ---- steps

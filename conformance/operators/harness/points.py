@@ -7,7 +7,8 @@ from collections import Counter
 from collections.abc import Sequence
 
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Point
-from kubeproof.conformance.operators.harness.store import Change
+from kubeproof.conformance.operators.harness.server import key_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
 PREFIX_MAX, SUFFIX = 58, 5
 """The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
@@ -26,11 +27,11 @@ class Points:
         self.kinds: dict[str, str] = {}
         """The kind of each resource that the operator has tried to write."""
 
-    def next(self, step: int, verb: str, subresource: str, change: Change) -> Point:
+    def next(self, step: int, verb: str, subresource: str, write: Write) -> Point:
         """The point of a write that is about to happen."""
-        key, metadata = change.key, change.value["metadata"]
+        key, metadata = key_of(write), write.value["metadata"]
         prefix = metadata.get("generateName", "")[:PREFIX_MAX]
-        self.kinds[key.resource] = change.value.get("kind", key.resource)
+        self.kinds[key.resource] = write.value.get("kind", key.resource)
         is_generated = prefix and key.name[:-SUFFIX] == prefix
         name = f"{prefix}*" if is_generated else key.name
         if template := (metadata.get("labels") or {}).get("pod-template-hash"):

@@ -31,8 +31,8 @@ Events, Leases, other locks of leader election and allocated addresses are neith
 """
 
 
-class Write(NamedTuple):
-    """A change of an object. `old` is None for a creation, `new` is None when the object is gone.
+class RecordedWrite(NamedTuple):
+    """A write as a test keeps it: with its step, but without its request. `old` and `new` are as in a Write.
 
     Writes of the operator have the number of their `replica`, from 1, and the first of each request has a `point`.
     `hits_newer_uid` marks the deletion of an object of which that replica has observed only a predecessor with the same name.
@@ -97,7 +97,7 @@ class Record(NamedTuple):
     ending: Ending
     states: tuple[State | None, ...] = ()
     """The converged state before the first step, and after each. None where a fault has joined a step with the next one."""
-    writes: tuple[Write, ...] = ()
+    writes: tuple[RecordedWrite, ...] = ()
     timeline: tuple[Entry, ...] = ()
     reached: tuple[int | None, ...] = ()
     """For each fault the number of writes before it; None if it has not happened."""
@@ -124,12 +124,16 @@ class Record(NamedTuple):
     """The processor time of the harness and the operator together."""
     kinds: Mapping[str, str] = {}
     """The kind of each resource that the operator has tried to write."""
+    checked_rules: frozenset[str] = frozenset()
+    """The rules of Kubernetes that a write could have violated."""
+    violated_rules: Mapping[str, tuple[int, str]] = {}
+    """Those that are violated, each with the step and the sentence of its first violation."""
 
 
 class Judge(Protocol):
     """Is asked while a test runs."""
 
-    def violated(self, objects: Mapping[Key, Object], write: Write) -> Sequence[str]:
+    def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         """The names of the invariants that do not hold for all objects of the cluster after a write. Any ends the test."""
 
     def expects(self, step: int, state: State) -> bool | None:

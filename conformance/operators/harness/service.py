@@ -12,10 +12,11 @@ from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Stream
 from kubeproof.conformance.operators.harness.inputs import Point
 from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, RecordedWrite
 from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
-from kubeproof.conformance.operators.harness.store import LEASES, UNRECORDED, Change, Origin
+from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED, Origin, is_lock, key_of, only_updates_times
 from kubeproof.conformance.serve.manifests import message_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
@@ -101,24 +102,24 @@ class Service:
             replica.endpoint.streams.append(stream)
         return stream
 
-    def _admits(self, replica: Replica, call: Call, outcome: Outcome, change: Change) -> bool:
-        if change.is_lock:
-            if self._cluster.step == 0 or change.key in self.locks:
-                self.locks.add(change.key)
+    def _admits(self, replica: Replica, call: Call, outcome: Outcome, write: Write) -> bool:
+        if is_lock(write):
+            if self._cluster.step == 0 or key_of(write) in self.locks:
+                self.locks.add(key_of(write))
                 replica.milestones.add(LEADS)
-        elif outcome.point is None and not outcome.has_written and not change.only_updates_times:
-            outcome.point = self._points.next(self._cluster.step, call.attributes.verb, call.attributes.subresource, change)
+        elif outcome.point is None and not outcome.has_written and not only_updates_times(write.old, write.new):
+            outcome.point = self._points.next(self._cluster.step, call.attributes.verb, call.attributes.subresource, write)
             outcome.fault = self._points.fault_at(outcome.point)
         return outcome.fault is None or self._is_applied(outcome.fault)
 
-    def _completed(self, replica: Replica, outcome: Outcome, write: Write) -> Write:
+    def _completed(self, replica: Replica, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
         point = None if outcome.has_written else outcome.point
         if point:
             self._points.count(point)
         outcome.has_written = True
         return write._replace(replica=replica.number, point=point, hits_newer_uid=self._hits_newer_uid(replica, write))
 
-    def _hits_newer_uid(self, replica: Replica, write: Write) -> bool:
+    def _hits_newer_uid(self, replica: Replica, write: RecordedWrite) -> bool:
         """To delete what one has never seen is common. It is a mistake if one has seen an earlier object of that name."""
         if write.verb not in ("delete", "deletecollection") or not write.old or write.old["metadata"]["uid"] in replica.uids:
             return False

@@ -18,7 +18,7 @@ import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.operators import campaign, groups, ledger
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
-from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.run.limits import LimitReached
@@ -72,7 +72,9 @@ class Scripted:
             if each not in run.written:
                 continue
             writes.append(
-                Write(1, OPERATOR, "create", key, None, state[key], 1, Point(1, "create", "configmaps", f"default/{each}", 1))
+                RecordedWrite(
+                    1, OPERATOR, "create", key, None, state[key], 1, Point(1, "create", "configmaps", f"default/{each}", 1)
+                )
             )
             if violated := judge.violated(state, writes[-1]):
                 ending = Ending("invariant", 1, invariants=(*violated,))
@@ -165,7 +167,7 @@ def test_faults_of_one_kind_at_one_watch_are_one_group(other: Fault, count: int)
 
 def test_a_finalizer_is_what_an_update_removes() -> None:
     old = {"kind": "Shop", "metadata": {"name": "a", "finalizers": ["shop/stock"], "deletionTimestamp": "2026-01-01T00:00:00Z"}}
-    write = Write(1, OPERATOR, "patch", Key("shops", "default", "a"), old, None)
+    write = RecordedWrite(1, OPERATOR, "patch", Key("shops", "default", "a"), old, None)
     [event] = groups.timeline(Record(OperatorTest(), Ending("completed", 1), writes=(write,)))
     assert event.text == "the operator removes the finalizer shop/stock from Shop a, which is then deleted"
 

@@ -14,7 +14,7 @@ from uuid import UUID
 import pytest
 
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
-from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, Write
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.oracles import Finding, Oracles
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import Normaliser, RandomNames
@@ -30,7 +30,7 @@ class History:
 
     def __init__(self, seed: int) -> None:
         self.random = Random(seed)
-        self.writes: list[Write] = []
+        self.writes: list[RecordedWrite] = []
         self.objects: dict[Key, Any] = {}
         self.states: list[Any] = [{}]
 
@@ -48,7 +48,7 @@ class History:
         own = {"name": key.name, "namespace": "default", "uid": uid, "creationTimestamp": self.now()}
         own["resourceVersion"] = str(self.random.randrange(1000))
         self.objects[key] = new = {"apiVersion": "v1", "kind": kind, "metadata": own | metadata, **fields}
-        self.writes.append(Write(len(self.states), actor, "update", key, old, new, replica * (actor == OPERATOR)))
+        self.writes.append(RecordedWrite(len(self.states), actor, "update", key, old, new, replica * (actor == OPERATOR)))
         return new
 
     def secret(self, name: str, **data: str) -> None:
@@ -56,7 +56,9 @@ class History:
 
     def delete(self, value: Any, *, hits_newer_uid: bool = False) -> None:
         key = Key(f"{value['kind'].lower()}s", "default", value["metadata"]["name"])
-        self.writes.append(Write(len(self.states), OPERATOR, "delete", key, self.objects.pop(key), None, 1, None, hits_newer_uid))
+        self.writes.append(
+            RecordedWrite(len(self.states), OPERATOR, "delete", key, self.objects.pop(key), None, 1, None, hits_newer_uid)
+        )
 
     def end_step(self, *, is_skipped: bool = False) -> None:
         self.states.append(None if is_skipped else {**self.objects})

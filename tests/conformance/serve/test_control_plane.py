@@ -12,6 +12,9 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.process import named
+from kubeproof.impl.client.requests import create
+from kubeproof.impl.controllers.rollout import Rollout
 from tests.conformance.serve.cluster import DEPLOYMENTS, MERGE, PODS, Cluster, shown
 
 pytestmark = pytest.mark.fast
@@ -224,3 +227,48 @@ def test_runs(tmp_path: Path) -> None:
     assert checked(tmp_path / "run", without_requests).verdict is Verdict.INVALID
     later_one = run.replace(b'"revision":1', b'"revision":7', 1)
     assert checked(tmp_path / "run", later_one).verdict is Verdict.INVALID, "the objects of the beginning are not in the Run"
+
+
+def run_of_rollout() -> bytes:
+    cluster = Cluster()
+    cluster.deploy(replicas=2)
+    cluster.do("PATCH", f"{DEPLOYMENTS}/web", {"spec": {"template": {"metadata": {"annotations": {"a": "b"}}}}}, MERGE)
+    cluster.wait(2)
+    return cluster.run.getvalue()
+
+
+def test_the_rules_check_a_run(tmp_path: Path) -> None:
+    result = checked(tmp_path / "run", run_of_rollout())
+    assert result.verdict is Verdict.HOLDS
+    assert {"same_answers", "surge_is_kept", "replicas_not_exceeded", "capacity_is_kept"} <= {*result.details["properties"]}
+
+
+def test_a_controller_with_a_mistake_violates_a_rule(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Rollout, "max_surge", 3)
+    run = run_of_rollout()
+    monkeypatch.undo()
+    result = checked(tmp_path / "run", run)
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "surge_is_kept")
+    assert "deployment-controller creates ReplicaSet default/web-" in result.message
+    assert "Deployment default/web: expected at most 3" in result.message
+    assert json.loads(run.splitlines()[result.details["line"] - 1])["args"]["path"] == REPLICA_SETS
+
+
+def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) -> None:
+    cluster = Cluster()
+    cluster.deploy(replicas=3)
+    cluster.do("PATCH", f"{DEPLOYMENTS}/web", {"spec": {"replicas": 1}}, MERGE)
+    cluster.wait(20)
+    metadata = cluster.items(PODS)[0]["metadata"]
+    pod = {"metadata": {field: metadata[field] for field in ("generateName", "labels", "ownerReferences")}}
+    pod["spec"] = cluster.items(REPLICA_SETS)[0]["spec"]["template"]["spec"]
+    cluster.handler.handle(named(create(PODS, pod), "kube-controller-manager/replicaset-controller"))
+    assert checked(tmp_path / "run", cluster.run.getvalue()).property == "replicas_not_exceeded"
+    assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=60).verdict is Verdict.HOLDS
+
+
+def test_a_run_with_a_wrong_time_is_invalid(tmp_path: Path) -> None:
+    header, rest = Cluster().run.getvalue().split(b"\n", 1)
+    result = checked(tmp_path / "run", header + b"\n" + rest.replace(b"2026-01-01T00:00:00Z", b"noon", 1))
+    assert result.verdict is Verdict.INVALID
+    assert "args.time: expected a time" in result.message

@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE,
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LATELY, Answered, Asked, Programs, Suspended
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Write
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause
 from kubeproof.impl.apiserver.messages import Response
 
 _ACTORS = {"manager": "controller-manager", API: "the API server", "user": "a user"}
@@ -97,7 +97,7 @@ def _observed(state: Any, event: Event) -> str:
     )
 
 
-def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Write]:
+def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Clause]:
     """Yield every change of a stored object, every rejected write, and the reads of a step that has neither."""
     at = system.names.index(API)
     api, state = system.programs[at], before[at]
@@ -112,16 +112,16 @@ def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iter
         got = next((each.body.answer for each in step.sends if isinstance(each.body, Answered)), None)
         if isinstance(sent, Sent) and isinstance(got, Got):
             if sent.method == MAINTENANCE:
-                found.append(Write("run", f"`{sent.url}`", "on the API server"))
+                found.append(Clause("run", f"`{sent.url}`", "on the API server"))
             elif sent.method == "GET":
-                reads.append(Write("read", sent.url, f"(status {got.code})"))
+                reads.append(Clause("read", sent.url, f"(status {got.code})"))
             elif got.code >= 400 or step.state == state:
                 found += filter(None, [sentences.of_request(sent.request(), Response(got.code, got.body))])
         state = step.state
     yield from found or reads
 
 
-def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Write]:
+def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Clause]:
     """Yield the changes between two states, write by write where the state keeps them apart."""
     is_longer = not api.is_normalized and len(after.log) > len(before.log)
     logs = [after.log[:length] for length in range(len(before.log) + 1, len(after.log) + 1)] if is_longer else [after.log]
@@ -132,7 +132,7 @@ def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Write]:
             if old.get(key) != new.get(key):
                 one, other = (json.loads(text) if text else None for text in (old.get(key), new.get(key)))
                 is_object = "name" in (other or one or {}).get("metadata", {})
-                yield sentences.of_change(one, other) if is_object else Write("update", key.removeprefix("/registry/"))
+                yield sentences.of_change(one, other) if is_object else Clause("update", key.removeprefix("/registry/"))
         old = new
 
 

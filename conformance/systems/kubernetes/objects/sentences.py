@@ -1,6 +1,6 @@
 """Steps of a cluster as sentences: who did what to which object, with all writes, in the words of Kubernetes.
 
-A `Write` is made of a request or of an object before and after it. `sentence` joins the writes of one step.
+A `Clause` words a request, or an object before and after a write. `sentence` joins the writes of one step.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ _CONTROLLERS = {"PodDisruptionBudget": "disruption", "Node": "node lifecycle", "
 _VERBS = {"POST": "create", "PUT": "update", "PATCH": "update", "DELETE": "delete"}
 
 
-class Write(NamedTuple):
-    """A write, or an attempt that the API server has rejected.
+class Clause(NamedTuple):
+    """The words for a write, or for an attempt that the API server has rejected.
 
     `verb` is in its base form, and `detail` follows the object: "bind", "pod web-1", "to node-2".
     """
@@ -38,7 +38,7 @@ class Write(NamedTuple):
     rejection: str = ""
 
 
-def sentence(actor: str, writes: Iterable[Write]) -> str:
+def sentence(actor: str, writes: Iterable[Clause]) -> str:
     """Return what an actor has done in one step. Neighbouring writes that differ only in the name share their verb."""
     clauses = []
     for (verb, noun, detail, rejection), alike in groupby(writes, _without_name):
@@ -49,7 +49,7 @@ def sentence(actor: str, writes: Iterable[Write]) -> str:
     return f"{actor} {separator.join(clauses) or 'writes nothing'}"
 
 
-def of_request(request: Request, response: Response | None = None, before: Object | None = None) -> Write | None:
+def of_request(request: Request, response: Response | None = None, before: Object | None = None) -> Clause | None:
     """Return the write of a request, or None if it only reads. With the object before, the write says what has changed."""
     if request.method not in _VERBS:
         return None
@@ -63,36 +63,36 @@ def of_request(request: Request, response: Response | None = None, before: Objec
     kind = _kinds().get(resource.everywhere) or (own.get("kind") != "DeleteOptions" and own.get("kind")) or resource.plural
     target = named(kind, name or _name(stored) or _name(sent), namespace)
     if request.method == "DELETE" and not name:
-        write = Write("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+        write = Clause("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
     elif subresource == "binding":
-        write = Write("bind", target, f"to {_at(sent, 'target', 'name')}")
+        write = Clause("bind", target, f"to {_at(sent, 'target', 'name')}")
     elif subresource == "eviction":
-        write = Write("evict", target)
+        write = Clause("evict", target)
     elif subresource == "scale" and (replicas := _at(stored or sent, "spec", "replicas")) is not None:
-        write = Write("scale", target, f"to {replicas}")
+        write = Clause("scale", target, f"to {replicas}")
     elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
         write = of_change(before, stored, kind)
     else:
-        write = Write(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
+        write = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
     return write._replace(rejection=_rejection(response)) if response and is_rejected else write
 
 
-def of_change(before: Object | None, after: Object | None, kind: str = "") -> Write:
+def of_change(before: Object | None, after: Object | None, kind: str = "") -> Clause:
     """Return the write that has turned an object into another. None stands for an absent object."""
     value = after or before or {}
     kind = kind or value.get("kind", "object")
     target = named(kind, _name(value), _at(value, "metadata", "namespace") or "")
     if before is None:
-        return Write("create", target)
+        return Clause("create", target)
     if after is None:
-        return Write("remove" if _at(before, "metadata", "deletionTimestamp") else "delete", target)
+        return Clause("remove" if _at(before, "metadata", "deletionTimestamp") else "delete", target)
     changes = [*_changes(before, after, "")]
     for write, explained in _idioms(kind, target, before, after):
         others = [each for each in changes if not each[0].startswith(explained)]
         return write._replace(detail=_words(write.detail, _fields(others)))
     if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
-        return Write("update", f"the status of {target}", _fields([(p.removeprefix("status."), *v) for p, *v in changes]))
-    return Write("update", target, _fields(changes))
+        return Clause("update", f"the status of {target}", _fields([(p.removeprefix("status."), *v) for p, *v in changes]))
+    return Clause("update", target, _fields(changes))
 
 
 def named(kind: str, name: str, namespace: str = "") -> str:
@@ -127,7 +127,7 @@ def listed(texts: Iterable[str]) -> str:
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Write, tuple[str, ...]]]:
+def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the updates for which Kubernetes has a verb, each with the fields that this verb explains."""
 
     def both(*path: str) -> tuple[Any, Any]:
@@ -135,39 +135,39 @@ def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[t
 
     old, new = both("metadata", "deletionTimestamp")
     if new and not old:
-        yield Write("delete", target), ("metadata.deletion", "status")
+        yield Clause("delete", target), ("metadata.deletion", "status")
     old, new = both("spec", "nodeName")
     if kind == "Pod" and new and not old:
-        yield Write("bind", target, f"to {new}"), ("spec.nodeName", "status")
+        yield Clause("bind", target, f"to {new}"), ("spec.nodeName", "status")
     old, new = both("spec", "replicas")
     if old != new and None not in (old, new):
-        yield Write("scale", target, f"from {old} to {new}"), ("spec.replicas", "metadata.annotations.deployment.kubernetes.io")
+        yield Clause("scale", target, f"from {old} to {new}"), ("spec.replicas", "metadata.annotations.deployment.kubernetes.io")
     old, new = both("spec", "unschedulable")
     if kind == "Node" and bool(old) != bool(new):
-        yield Write("cordon" if new else "uncordon", target), ("spec.unschedulable",)
+        yield Clause("cordon" if new else "uncordon", target), ("spec.unschedulable",)
     old, new = (_taints(before), _taints(after)) if kind == "Node" else ([], [])
-    yield from _set_idioms(old, new, Write("taint", target, "with {}"), Write("untaint", target, "({})"), "spec.taints")
+    yield from _set_idioms(old, new, Clause("taint", target, "with {}"), Clause("untaint", target, "({})"), "spec.taints")
     old, new = (finalizers or [] for finalizers in both("metadata", "finalizers"))
-    added, removed = Write("add", "finalizer {}", f"to {target}"), Write("remove", "finalizer {}", f"from {target}")
+    added, removed = Clause("add", "finalizer {}", f"to {target}"), Clause("remove", "finalizer {}", f"from {target}")
     yield from _set_idioms(old, new, added, removed, "metadata.finalizers")
     old, new = ([named(each["kind"], each["name"]) for each in owners or ()] for owners in both("metadata", "ownerReferences"))
-    adopted, released = Write("adopt", target, "for {}"), Write("release", target, "from {}")
+    adopted, released = Clause("adopt", target, "for {}"), Clause("release", target, "from {}")
     yield from _set_idioms(old, new, adopted, released, "metadata.ownerReferences")
     old, new = both("spec", "holderIdentity")
     if kind == "Lease" and (old or new):
-        yield Write("renew" if old == new else "acquire" if new else "release", target), ("spec",)
+        yield Clause("renew" if old == new else "acquire" if new else "release", target), ("spec",)
     if kind in ("Pod", "Node") and _is_ready(before) != _is_ready(after):
-        yield Write("mark", target, "ready" if _is_ready(after) else "not ready"), ("status",)
+        yield Clause("mark", target, "ready" if _is_ready(after) else "not ready"), ("status",)
 
 
 def _set_idioms(
-    old: list[str], new: list[str], added: Write, removed: Write, field: str
-) -> Iterator[tuple[Write, tuple[str, ...]]]:
+    old: list[str], new: list[str], added: Clause, removed: Clause, field: str
+) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the write that has only added members to a list, or only removed some. They replace `{}` in it."""
     more, fewer = [each for each in new if each not in old], [each for each in old if each not in new]
     if bool(more) != bool(fewer):
         write, members = (added, listed(more)) if more else (removed, listed(fewer))
-        yield Write(*[part.replace("{}", members) for part in write]), (field,)
+        yield Clause(*[part.replace("{}", members) for part in write]), (field,)
 
 
 def _taints(node: Object) -> list[str]:
@@ -227,7 +227,7 @@ def _kinds() -> dict[str, str]:
     return {f"/{'apis' if each.group else 'api'}/{each.api_version}/{each.plural}": each.name for each in KINDS}
 
 
-def _without_name(write: Write) -> tuple[str, str, str, str]:
+def _without_name(write: Clause) -> tuple[str, str, str, str]:
     return write.verb, write.object.rpartition(" ")[0], write.detail, write.rejection
 
 

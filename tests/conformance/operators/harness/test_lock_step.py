@@ -14,7 +14,7 @@ from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Record
 from kubeproof.conformance.operators.harness.runner import Harness
-from kubeproof.conformance.operators.harness.store import Origin
+from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.client.requests import create
 from kubeproof.tests.conformance.operators.harness.widgets import (

@@ -3,8 +3,7 @@
 import pytest
 
 from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.operators.harness.store import Change
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
 
 @pytest.mark.parametrize(
@@ -18,5 +17,5 @@ from kubeproof.conformance.operators.harness.store import Change
     ],
 )
 def test_what_differs_between_runs_is_no_part_of_a_name(metadata, expected):
-    change = Change(Key("pods", "default", metadata["name"]), None, {"kind": "Pod", "metadata": metadata})
+    change = Write("", "pods", None, {"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default"} | metadata})
     assert Points(()).next(1, "create", "", change).name == f"default/{expected}"

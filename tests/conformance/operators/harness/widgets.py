@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator, OperatorTest, Point, Step
-from kubeproof.conformance.operators.harness.record import Key, Record, State, Write
+from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.serve.manifests import read_manifests
 
@@ -60,7 +60,7 @@ class Counts(NamedTuple):
     after: Sequence[int]
     most: int = 100
 
-    def violated(self, objects: Mapping[Key, Any], write: Write) -> list[str]:  # noqa: ARG002
+    def violated(self, objects: Mapping[Key, Any], write: RecordedWrite) -> list[str]:  # noqa: ARG002
         count = sum("widget" in each["metadata"].get("labels", ()) for each in objects.values())
         return ["few_maps"] if count > self.most else []
 

@@ -59,14 +59,14 @@ def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Read
     return reader, ApiChecker(reader.header.authorization)
 
 
-def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: float | None = None) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.run import open_run
 
-    return open_run(path, blocks)
+    return open_run(path, blocks, cache_lag_s)
 
 
 FORMATS = (
-    run_format("apiserver", _open_run),
+    run_format("apiserver", _open_run)._replace(takes_cache_lag=True),
     Format(NAME, is_of("storage"), _open_storage, BEGINS),
     Format(NAME, is_of("api"), _open_api, BEGINS, remark=remark),
 )

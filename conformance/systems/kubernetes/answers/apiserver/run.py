@@ -1,4 +1,7 @@
-"""Judges the Run of an API server: sends the same requests at the same times to the reference, which makes the same choices."""
+"""Judges the Run of an API server: sends the same requests at the same times to the reference, which makes the same choices.
+
+The Run also has the requests of controllers, schedulers and kubelets. So the writes that they cause are checked by the rules.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
@@ -27,17 +30,21 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
 )
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingServer
+from kubeproof.conformance.systems.kubernetes.objects.fields import seconds
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, all_rules, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.access import Access
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
 from kubeproof.impl.apiserver.watch import Event as Change
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks, until_calls
 
 
-def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunChecker]:
+def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = None) -> tuple[RunReader[Event], RunChecker]:
     """The events of a Run, and a reference that begins as the recorded server has begun. Raises InvalidInput."""
     run = RunReader[Event](path, Event, blocks)
     try:
@@ -46,9 +53,13 @@ def open_run(path: str, blocks: Iterator[bytes]) -> tuple[RunReader[Event], RunC
         raise InvalidInput(path, 1, f"options: {error}") from None
     if options.revision > 1:
         raise InvalidInput(path, 1, "options.revision: expected a server that started without objects, not with those of --data")
-    return run, RunChecker(options)
+    return run, RunChecker(options, LAG_S if cache_lag_s is None else cache_lag_s)
 
 
+LAG_S = 5.0
+"""The assumed lag of caches. A component that waits for a webhook falls further behind."""
+SKEW_S = 2.0
+"""The times of a Run have whole seconds, and a component reads its clock at the start of its turn."""
 DISCOVERY = re.compile(r"^request \d+: GET /apis(?:/[^/?]+/[^/?]+)?/?(?:\?|$)")
 COMPLETED = "admissionregistration.k8s.io", "certificates.k8s.io"
 """Groups whose discovery lacked categories and subresources in the releases that wrote no `admin_token_sha256`."""
@@ -65,15 +76,36 @@ class _Waiting(NamedTuple):
     results: list[Result]
 
 
+class BrokenRule(Rejected):
+    """The request in a line has made a write that violates a rule."""
+
+    def __init__(self, rule: str, line: int, sentence: str, lag_s: float) -> None:
+        super().__init__(rule, sentence)
+        self._line, self._lag_s = line, lag_s
+
+    @property
+    def message(self) -> str:
+        """One sentence for people."""
+        return f"line {self._line}: {self}"
+
+    def details(self, path: str) -> dict[str, object]:
+        """For the details of a result."""
+        what = f"no state of the {self._lag_s:g} s before justifies this write; --cache-lag sets that time"
+        return {"line": self._line, "evidence": [{"file": path, "line": self._line, "what": what}]}
+
+
 class RunChecker(ComparingChecker):
     """Judges the events in order. `events` counts those that are accepted."""
 
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, lag_s: float) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
         self._is_of_earlier_release = not options.admin_token_sha256
         access = Access(options.authorization, options.admin_token_sha256)
-        self._server = Alone(lambda: self._time, Random(options.seed), libraries=LIBRARIES, access=access)
+        self._lag_s, self._monitor = lag_s, Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
+        self._server = ReportingServer(lambda: self._time, Random(options.seed), self._monitor.add, access=access)
+        self._requests: dict[int, tuple[int, messages.Request]] = {}
+        """Those without a response yet, with their lines."""
         self._names: dict[int, str] = {}
         """The requests, for people."""
         self._responses: dict[int, messages.Response] = {}
@@ -82,14 +114,21 @@ class RunChecker(ComparingChecker):
         self._shown: dict[int, list[Change]] = {}
         """Events of the reference's watches that are not compared yet."""
         self._waiting: dict[int, _Waiting] = {}
+        self._resumed = 0.0
+        """The latest time at which a request was still waiting."""
+
+    def judged(self) -> tuple[Named, ...]:
+        """The properties that were checked."""
+        return *super().judged(), *[all_rules()[id_] for id_ in sorted(self._monitor.checked)]
 
     def take(self, line: int, event: Event) -> None:
-        """Judge an event. Raises OtherAnswer or CannotBeJudged."""
+        """Judge an event. Raises OtherAnswer, BrokenRule or CannotBeJudged."""
         match event:
             case Request():
-                self._send(event)
+                self._send(line, event)
             case Response():
                 self._compare_response(line, event)
+                self._report_violation(event.args.number)
             case WatchEvent():
                 self._compare_event(line, event)
             case WebhookRequest():
@@ -101,21 +140,38 @@ class RunChecker(ComparingChecker):
         self.has_compared |= isinstance(event, Response | WatchEvent)
         self.events += 1
 
-    def _send(self, event: Request) -> None:
-        sent = event.args
+    def _report_violation(self, number: int) -> None:
+        """A response that differs comes first, since the writes are then not those of the recorded server."""
+        line, _ = self._requests.pop(number)
+        if self._monitor.violations:
+            rule = next(iter(self._monitor.violations))
+            raise BrokenRule(rule, line, self._monitor.violations.pop(rule), self._lag_s)
+
+    def _send(self, line: int, event: Request) -> None:
+        sent, history = event.args, self._monitor.history
         self._time = sent.time
+        try:
+            history.now = seconds(sent.time)
+        except ValueError:
+            raise CannotBeJudged(f"args.time: expected a time such as 2026-01-31T12:00:00Z, got {sent.time!r}") from None
+        if self._waiting:
+            self._resumed = history.now
+        elif history.now > self._resumed + self._lag_s:
+            history.forget_until(history.now - self._lag_s - 1)
         try:
             body = b"" if sent.body is UNSET else sent_body(sent.body)
         except ValueError as error:
             raise CannotBeJudged(f"args.body: {error}") from None
         self._names[sent.number] = f"request {sent.number}: {sent.method} {sent.path}"
         request = messages.Request.to(sent.method, sent.path, sent.headers, body)
+        self._requests[sent.number] = line, request
         context = self._server.context(Webhooks.SKIPPED if sent.skips_webhooks else Webhooks.CALLED)
         self._go_on(sent.number, self._server.api.handle(request, context))
 
     def _go_on(self, number: int, operation: storage.Operation[Any], results: list[Result] | None = None) -> None:
         """Take a request, or the conversion for a watch, to its end or to its next calls."""
-        found = self._server.run(until_calls(operation, results))
+        _, request = self._requests.get(number, (0, OWN))
+        found = self._server.run_for(request, until_calls(operation, results))
         if isinstance(found, Calls):
             self._waiting[number] = _Waiting(operation, found, [], [])
         elif found is not None:

@@ -91,7 +91,7 @@ def told(step: Step) -> str:
     return "; ".join(clauses) or sentences.sentence(actor, ())
 
 
-def _done(write: Write) -> sentences.Write | None:
+def _done(write: Write) -> sentences.Clause | None:
     """Return a write that has the actor of its step as its subject, and None for the others."""
     target, on_node = _short(write.target), write.node and f"on {write.node}"
     remark = write.detail and f"({write.detail})"
@@ -116,7 +116,7 @@ def _done(write: Write) -> sentences.Write | None:
         return None
     verb, detail = forms[write.verb]
     verb, _, particle = verb.partition(" ")
-    return sentences.Write(verb, f"{particle} {target}".strip(), detail.strip())
+    return sentences.Clause(verb, f"{particle} {target}".strip(), detail.strip())
 
 
 def _happenings(writes: Sequence[Write]) -> Iterator[str]:

@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, running_containers
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Write, sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, sentence
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 
@@ -194,7 +194,7 @@ class _Narrator:
         return {USER: "a user", SCHEDULER: "the scheduler"}.get(task.process, f"the kubelet on {task.node}")
 
 
-def _writes(exchanges: Iterable[Exchange]) -> Iterator[Write | None]:
+def _writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
     """Yield the writes that have changed an object, and those that have failed."""
     for each in exchanges:
         request, code = request_of(each.request), each.served.code
@@ -214,20 +214,20 @@ def _writes(exchanges: Iterable[Exchange]) -> Iterator[Write | None]:
             yield sentences.of_request(request, each.served.response())
 
 
-def _of_change(before: Object | None, after: Object | None) -> Write:
+def _of_change(before: Object | None, after: Object | None) -> Clause:
     if before and after and after["kind"] == "Pod" and has_ended(after) and not has_ended(before):
         reason = after["status"].get("reason")
-        return Write("mark", sentences.name_of(after), after["status"]["phase"].lower() + (f" ({reason})" if reason else ""))
+        return Clause("mark", sentences.name_of(after), after["status"]["phase"].lower() + (f" ({reason})" if reason else ""))
     return sentences.of_change(before, after)
 
 
-def _of_containers(change: Change) -> Write | None:
+def _of_containers(change: Change) -> Clause | None:
     before, after = change
     was, is_ = (each is not None and not each.value["status"] for each in change)
     containers = f"the containers of pod {(after or before).name}"  # type: ignore[union-attr]
     if after is not None and after.value["status"].get("exitCode") == 0 and was:
-        return Write("observe", containers, "exit with code 0")
-    return None if was == is_ else Write("start" if is_ else "stop", containers)
+        return Clause("observe", containers, "exit with code 0")
+    return None if was == is_ else Clause("start" if is_ else "stop", containers)
 
 
 def _removed(effect: Effect) -> str:
@@ -250,7 +250,7 @@ def _restored(changes: Iterable[Change]) -> str:
     return f"an administrator restores the backup, {effect}; all components restart"
 
 
-def _undone(current: Object | None, restored: Object | None) -> Write:
+def _undone(current: Object | None, restored: Object | None) -> Clause:
     """Return what a restore does to an object. The status of a pod follows from its binding."""
     if (
         current
@@ -260,7 +260,7 @@ def _undone(current: Object | None, restored: Object | None) -> Write:
         and not restored["spec"].get("nodeName")
     ):
         also = ", and its deletion" if is_deleted(current) and not is_deleted(restored) else ""
-        return Write("lose", f"the binding of {sentences.name_of(current)}", f"to {current['spec']['nodeName']}{also}")
+        return Clause("lose", f"the binding of {sentences.name_of(current)}", f"to {current['spec']['nodeName']}{also}")
     return sentences.of_change(current, restored)
 
 

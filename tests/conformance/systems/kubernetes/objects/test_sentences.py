@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.objects.sentences import Write, counted, numbered, of_change, of_request, sentence
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, counted, numbered, of_change, of_request, sentence
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
@@ -89,8 +89,8 @@ def test_a_read_is_no_write() -> None:
 def test_a_custom_resource_has_the_kind_of_its_body_or_its_plural() -> None:
     path = "/apis/example.com/v1/namespaces/default/databases"
     created = requests.create(path, {"kind": "Database", "metadata": {"generateName": "db-"}})
-    assert of_request(created) == Write("create", "Database db-*")
-    assert of_request(Request("PATCH", f"{path}/db", body=b"[]"), Response(500, "no")) == Write(
+    assert of_request(created) == Clause("create", "Database db-*")
+    assert of_request(Request("PATCH", f"{path}/db", body=b"[]"), Response(500, "no")) == Clause(
         "update", "databases db", rejection="status 500"
     )
 
@@ -122,7 +122,7 @@ def test_a_change_is_worded(before: dict[str, Any], after: dict[str, Any] | None
 
 
 def test_a_sentence_has_all_writes() -> None:
-    writes = [Write("create", "pod a"), Write("create", "pod b"), Write("apply", "NetworkPolicy c"), Write("create", "pod d")]
+    writes = [Clause("create", "pod a"), Clause("create", "pod b"), Clause("apply", "NetworkPolicy c"), Clause("create", "pod d")]
     assert sentence("it", writes) == "it creates pods a and b, applies NetworkPolicy c, creates pod d"
     assert sentence("it", []) == "it writes nothing"
 

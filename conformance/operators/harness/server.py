@@ -1,0 +1,112 @@
+"""The API server of a test. It tells who changes which object, and can reject a write at the moment when it would take effect."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from contextvars import ContextVar
+from typing import NamedTuple, cast
+
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
+from kubeproof.conformance.systems.kubernetes.host.events import Decoder
+from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
+from kubeproof.impl.apiserver import messages
+from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.store import StoreError
+from kubeproof.impl.store.records import Event, EventType, KeyValue
+from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest, RangeResponse, Request, TxnRequest, TxnResponse
+
+LEADER = "control-plane.alpha.kubernetes.io/leader"
+"""The annotation with which older clients make a lock of a ConfigMap or Endpoints."""
+LEASES = "leases.coordination.k8s.io"
+UNRECORDED = ("events", "events.events.k8s.io", "ipaddresses.networking.k8s.io")
+BOOKKEEPING = ("resourceVersion", "managedFields", "generation")
+TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?")
+
+
+class Origin(NamedTuple):
+    """Who has sent a request. `admits` is asked before each of its writes, and `completes` adds to their records."""
+
+    actor: str
+    verb: str
+    admits: Callable[[Write], bool] | None = None
+    completes: Callable[[RecordedWrite], RecordedWrite] | None = None
+    request: messages.Request = NO_REQUEST
+
+
+ORIGIN: ContextVar[Origin | None] = ContextVar("origin", default=None)
+"""That of the request that runs. A request that waits for a webhook takes it along into its task."""
+
+
+class _LeaderChanged(ApiError, StoreError):
+    """etcd has not applied a write. The API server undoes what it has reserved, and passes the error on."""
+
+    text = "etcdserver: leader changed"
+
+    def __init__(self) -> None:
+        Exception.__init__(self, self.text)
+        self.code, self.reason, self.message = 500, "InternalError", self.text
+        self.continue_, self.retry_after, self.details = "", 0, {}
+
+
+class Server(ReportingServer):
+    """A write takes effect only if the origin of its request admits it."""
+
+    def before_access(self, request: Request) -> StoreError | None:
+        """Return the error for a write that is not admitted."""
+        origin = ORIGIN.get()
+        if origin and origin.admits and (write := self._effect(request)) and not origin.admits(write):
+            return _LeaderChanged()
+        return None
+
+    def _effect(self, request: Request) -> Write | None:
+        """What a request would change. The API server writes only by transactions with one comparison and one operation."""
+        if not isinstance(request, TxnRequest) or not isinstance(change := request.success[0], PutRequest | DeleteRangeRequest):
+            return None
+        probe = cast(TxnResponse, self.store.read(request._replace(success=request.failure), 0))
+        if not probe.succeeded:
+            return None
+        previous = next(iter(cast(RangeResponse, probe.responses[0]).kvs), None)
+        pair = KeyValue(change.key, mod_revision=self.revision + 1)
+        if isinstance(change, PutRequest):
+            write = Decoder().decode(Event(EventType.PUT, pair._replace(value=change.value), previous))
+        else:
+            write = Decoder().decode(Event(EventType.DELETE, pair, previous))
+        return write if write and key_of(write).resource not in UNRECORDED else None
+
+
+def key_of(write: Write) -> Key:
+    """The key of the written object."""
+    group = write.value["apiVersion"].rpartition("/")[0]
+    resource = f"{write.kind}.{group}" if group and "." not in write.kind else write.kind
+    return Key(resource, namespace(write.value), name(write.value))
+
+
+def is_lock(write: Write) -> bool:
+    """Whether the written object serves leader election or heartbeats."""
+    return write.kind == "leases" or LEADER in (write.value["metadata"].get("annotations") or ())
+
+
+def only_updates_times(old: Object | None, new: Object | None) -> bool:
+    """Whether nothing but timestamps differs. Such a write happens or not as a second has passed or not."""
+    if not (old and new) or old.get("spec") != new.get("spec"):  # a time in a template restarts pods
+        return False
+    return _differ_only_in_times(content(old), content(new))
+
+
+def content(value: Object) -> Object:
+    """An object without the metadata that changes with every write."""
+    return value | {"metadata": {field: each for field, each in value["metadata"].items() if field not in BOOKKEEPING}}
+
+
+def _differ_only_in_times(old: object, new: object) -> bool:
+    if old == new:
+        return True
+    if isinstance(old, dict) and isinstance(new, dict):
+        keys = [sorted(each) for each in (old, new)]
+        return _differ_only_in_times(*keys) and all(_differ_only_in_times(old[a], new[b]) for a, b in zip(*keys, strict=True))
+    if isinstance(old, list) and isinstance(new, list):
+        return len(old) == len(new) and all(map(_differ_only_in_times, old, new))
+    return isinstance(old, str) and isinstance(new, str) and TIME.sub("", old) == TIME.sub("", new)
