@@ -153,10 +153,10 @@ class History:
         generation = at(self.oldest.with_uid(kind, owner), "metadata", "generation") or 0
         return (at(self.before.with_uid(kind, owner), "status", "observedGeneration") or 0) < generation
 
-    def count_dependents(self, kind: str, owner: str) -> int:
-        """Return an upper bound for the number of an owner's dependents in any state, without reading them."""
-        self.store.require(kind, OF, owner)
-        return len(self.store.index.get((kind, OF, owner), ()))
+    def count_pods(self, owner: str, *, only_ready: bool = False) -> int:
+        """Return how many active pods an owner controls at present, without reading them."""
+        self.store.require("pods", OF, owner)
+        return self.store.active[owner, True] + (0 if only_ready else self.store.active[owner, False])
 
     def recent_controlled(
         self, kind: str, owner: str, is_observed: Callable[[Write], bool] | None = None

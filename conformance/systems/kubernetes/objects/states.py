@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -12,7 +12,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     controller,
     finalizers,
+    has,
     has_ended,
+    is_active,
     items,
     name,
     namespace,
@@ -55,6 +57,8 @@ class Store:
         """By kind and UID."""
         self.index: dict[Hashable, dict[Key, None]] = {}
         """By kind, index and value, the objects that have that value in any of their versions."""
+        self.active: Counter[tuple[str, bool]] = Counter()
+        """The present number of active pods, by their controller and whether they are ready."""
 
     def require(self, kind: str, index: str = "", value: str = "") -> None:
         """Raise Unrecorded unless all objects of a kind are known, or all that an index has under a value."""
@@ -72,7 +76,17 @@ class Store:
             self.keys[kind, uid(value)] = key
             for entry in _entries(kind, value):
                 self.index.setdefault(entry, {})[key] = None
+        if kind == "pods":
+            self._count(previous.write.new if previous else None, -1)
+            self._count(write.new, 1)
         return version
+
+    def _count(self, pod: Object | None, change: int) -> None:
+        if pod and is_active(pod):
+            entry = controller(pod), has(pod, "Ready")
+            self.active[entry] += change
+            if not self.active[entry]:
+                del self.active[entry]
 
     def forget(self, version: Version) -> None:
         """Forget what an object was before a version, since no state is that old any more."""

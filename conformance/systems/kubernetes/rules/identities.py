@@ -315,10 +315,14 @@ def used_revisions_stay(write: Write, history: History) -> Finding:
 # ---- DaemonSets
 
 TOLERATED = {
-    "NoExecute": ("not-ready", "unreachable"),
-    "NoSchedule": ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable"),
+    *[(f"node.kubernetes.io/{key}", "NoExecute") for key in ("not-ready", "unreachable")],
+    *[
+        (f"node.kubernetes.io/{key}", "NoSchedule")
+        for key in ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable")
+    ],
 }
-"""The taints below node.kubernetes.io/ that each pod of a DaemonSet tolerates."""
+NO_NETWORK = "node.kubernetes.io/network-unavailable", "NoSchedule"
+"""The taints that each pod of a DaemonSet tolerates, and one more with hostNetwork."""
 
 
 def target(pod: Object) -> str:
@@ -329,14 +333,12 @@ def target(pod: Object) -> str:
     return next((str(field["values"][0]) for term in terms for field in items(term, "matchFields")), "")
 
 
-def _suits(node: Object | None, daemon_set: Object, effects: tuple[str, ...] = (*TOLERATED,)) -> bool:
+def _suits(node: Object | None, daemon_set: Object, effects: tuple[str, ...] = ("NoSchedule", "NoExecute")) -> bool:
     """Whether a DaemonSet selects a node, and tolerates its taints with these effects."""
     template = daemon_set["spec"]["template"]
     if node is None or node_of(template) not in ("", name(node)) or not selects_node(template, node):
         return False
-    keys = {(f"node.kubernetes.io/{key}", effect) for effect, some in TOLERATED.items() for key in some}
-    if template["spec"].get("hostNetwork"):
-        keys.add(("node.kubernetes.io/network-unavailable", "NoSchedule"))
+    keys = TOLERATED | {NO_NETWORK} if template["spec"].get("hostNetwork") else TOLERATED
     return all((taint["key"], taint["effect"]) in keys or tolerations(template, taint) for taint in taints(node, *effects))
 
 

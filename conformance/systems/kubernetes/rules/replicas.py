@@ -71,9 +71,7 @@ def replicas_not_exceeded(write: Write, history: History) -> Finding:
     if not (versions := history.versions(SETS[write.actor], owner)):
         return None
     most = max(0 if is_deleted(version) else size(version) for version in versions)
-    if history.count_dependents("pods", owner) <= most:
-        return True
-    active = sum(map(is_active, history.objects.controlled("pods", owner)))
+    active = history.count_pods(owner)
     if active > most and not knows_additions(write, history):
         return None
     return expect(active <= most, f"at most {most} active pods", active, versions[-1])
@@ -87,8 +85,10 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
         return None if is_stale else Violation("a pod that it controls", "an orphan")
     if not (versions := history.versions(SETS[write.actor], owner)):
         return None
-    staying = len({*map(uid, staying_pods(write, history))})
     least = min(map(size, versions))
+    if history.count_pods(owner) >= least:
+        return True
+    staying = len({*map(uid, staying_pods(write, history))})
     return expect(staying >= least, f"at least {least} active pods", staying, versions[-1])
 
 
@@ -119,6 +119,8 @@ def available_pods_are_counted(write: Write, history: History) -> Finding:
     if count <= reported(write.old) or not (versions := history.versions(write.kind, owner)):
         return None
     version = min(versions, key=lambda version: version["spec"].get("minReadySeconds", 0))
+    if not version["spec"].get("minReadySeconds") and count <= history.count_pods(owner, only_ready=True):
+        return True
     pods = history.controlled_versions("pods", owner)
     most = len({uid(pod) for pod in pods if is_available(pod, version, history.now + history.skew_s)})
     return expect(count <= most, f"at most {most} availableReplicas", count)
