@@ -68,6 +68,9 @@ def _latest_revisions(workload: Object, history: History) -> set[str]:
     """Return the revisions that pods of a workload's template are labeled with. Admission may change all else in a pod."""
     revisions = history.controlled_versions(REVISIONS, uid(workload))
     equal = [found for found in revisions if template_of(found["data"]) == template_of(workload)]
+    if not equal:  # the controller finds a revision by its name even if it has lost it (history.CreateControllerRevision)
+        others = (found for state in history.recent(REVISIONS) for found in state.all(REVISIONS, namespace(workload)))
+        equal = [found for found in others if template_of(found.get("data", {})) == template_of(workload)]
     # A controller that is older than its API server omits new fields from a revision.
     latest = equal or sorted(revisions, key=lambda found: found["revision"])[-1:]
     return {_revision(found) or name(found) for found in latest}

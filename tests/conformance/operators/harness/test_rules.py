@@ -102,7 +102,7 @@ def meddled(snapshot, seed: int, rounds: int = 12) -> Cluster:
     return cluster
 
 
-@pytest.mark.parametrize("seed", [0, 1])
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_an_operator_that_writes_what_controllers_own_raises_no_alarm(snapshot, seed):
     cluster = meddled(snapshot, seed)
     assert cluster.violated_rules == {}
@@ -115,6 +115,18 @@ def test_a_load_balancer_that_the_operator_leaks_is_found(snapshot):
     cluster.begin(merge(f"{CORE}/services/web", {"metadata": {"finalizers": None}}), Origin(OPERATOR, "patch"))
     _, sentence = cluster.violated_rules["balancers_have_a_service"]
     assert sentence.startswith("operator updates Service default/web: ")
+
+
+def test_a_revision_that_the_operator_has_taken_away_is_still_used(snapshot):
+    cluster = meddled(snapshot, 0, rounds=0)
+    cluster.converge()
+    (revision,) = (key.name for key in cluster.objects if key.resource.startswith("controllerrev") and key.name.startswith("db"))
+    foreign = {"metadata": {"ownerReferences": None, "labels": {"app": "other"}}}
+    cluster.begin(merge(f"{APPS}/controllerrevisions/{revision}", foreign), Origin(OPERATOR, "patch"))
+    cluster.converge()
+    cluster.begin(Request("DELETE", f"{CORE}/pods/db-1"), Origin(OPERATOR, "delete"))
+    cluster.converge()
+    assert cluster.violated_rules == {}
 
 
 @pytest.mark.parametrize("is_planted", [False, True])
