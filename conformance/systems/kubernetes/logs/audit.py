@@ -380,17 +380,8 @@ def _dry_run(
     request.at, metadata = 0, response.metadata
     is_creation = request.verb == "create" and not reference.subresource and bool(metadata.name)
     name, uid = (f"{metadata.namespace}/{metadata.name}", metadata.uid) if is_creation else (_named(reference, resource), "")
-    return Outcome(
-        request.ended,
-        request,
-        facts.REJECTED,
-        resource,
-        name,
-        uid,
-        body.target,
-        reference.subresource,
-        bytes(event.request_object),
-    )
+    sent = bytes(event.request_object)
+    return Outcome(request.ended, request, facts.REJECTED, resource, name, uid, body.target, reference.subresource, sent)
 
 
 def _write(
@@ -430,14 +421,17 @@ def _write(
 def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> None:
     """Note what a response lacks of the body of its write. Without a response, keep the body for the history to tell."""
     if type(fact) is Sighting and fact.request and response.kind != "Table":
-        if fact.request.subresource == "status" and event.verb == "patch":
-            fact.loss = ()
-            fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
-            return
-        # A PartialObjectMetadata lacks even the fields that its resource always stores.
-        resource = "" if fact.form == facts.PARTIAL else fact.resource
-        loss = find_loss(body, response, resource, fact.request, event.annotations)
-        fact.loss = loss.texts if loss else ()
+        fact.loss = ()
+        if event.verb != "patch" or fact.request.subresource != "status":  # kubelets' patches are many and large
+            # A PartialObjectMetadata lacks even the fields that its resource always stores.
+            resource = "" if fact.form == facts.PARTIAL else fact.resource
+            loss = find_loss(body, response, resource, fact.request, event.annotations)
+            if loss is None:
+                return
+            if loss.first is not None or not isinstance(loss.second, list):  # admission may add to an emptied list
+                fact.loss = loss.texts
+                return
+        fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
     elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
         fact.sent = bytes(event.request_object)
 

@@ -24,12 +24,14 @@ class Body(Struct, gc=False):
     sent: Sent | list[Operation] | None = None
 
 
-class _Preconditions(Fields, frozen=True):
+class Preconditions(Fields, frozen=True):
+    """What a write requires of the object."""
+
     uid: str | None = None
     resource_version: str | None = None
 
 
-class _SentMetadata(_Preconditions, frozen=True):
+class _SentMetadata(Preconditions, frozen=True):
     labels: Raw = NO_BODY
     annotations: Raw = NO_BODY
     owner_references: Raw = NO_BODY
@@ -48,7 +50,7 @@ class _Target(Fields, frozen=True):
 
 
 class _DeleteOptions(Fields, frozen=True):
-    preconditions: _Preconditions | None = None
+    preconditions: Preconditions | None = None
     dry_run: tuple[str, ...] | None = None
     propagation_policy: str | None = None
     orphan_dependents: bool | None = None
@@ -58,7 +60,7 @@ class _Created(Fields, frozen=True):
     """Custom resources may have any value under the names of a Binding's and an Eviction's fields."""
 
     kind: str = ""
-    metadata: _Preconditions | None = None
+    metadata: Preconditions | None = None
     target: Raw = NO_BODY
     delete_options: Raw = NO_BODY
 
@@ -83,9 +85,9 @@ class _Namespace(Fields, frozen=True):
 _changed = msgspec.json.Decoder(Sent | list[Operation] | None).decode
 _created = msgspec.json.Decoder(_Created | None).decode
 _deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
-_preconditions = msgspec.json.Decoder(_Preconditions | None).decode
+_preconditions = msgspec.json.Decoder(Preconditions | None).decode
 _target = msgspec.json.Decoder(_Target).decode
-NOTHING_SENT, _NONE = Body(), _Preconditions()
+NOTHING_SENT, _NONE = Body(), Preconditions()
 
 
 def body_of(raw: Raw, verb: str) -> Body:

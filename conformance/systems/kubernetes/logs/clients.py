@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
+from kubeproof.conformance.systems.kubernetes.logs.bodies import Preconditions
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, Fields, resource_named, version_of
 from kubeproof.conformance.systems.kubernetes.logs.reading import (
@@ -23,11 +24,6 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import (
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
-class _Preconditions(Fields, frozen=True):
-    uid: str | None = None
-    resource_version: str | None = None
-
-
 class ClientLine(Fields, frozen=True):
     """A request, and its response if there was one (docs/checking-kubernetes.md)."""
 
@@ -40,7 +36,7 @@ class ClientLine(Fields, frozen=True):
     uid: str | None = None
     resource_version: str | None = None
     expected: str | None = msgspec.field(default=None, name="expect_resourceVersion")
-    preconditions: _Preconditions | None = None
+    preconditions: Preconditions | None = None
     items: Any = None
     reason: str | None = None
     message: str | None = None
@@ -72,7 +68,7 @@ class ClientReader:
             return ()
         if "watch" in options or is_dry_run(line.path):
             return ()
-        wanted = line.preconditions or _Preconditions()
+        wanted = line.preconditions or Preconditions()
         at, expected = version_of(line.resource_version or ""), version_of(line.expected or wanted.resource_version or "")
         began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
         request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")

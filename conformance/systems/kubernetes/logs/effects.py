@@ -133,7 +133,7 @@ def _overlap(one: Path, other: Path) -> bool:
 def _mutated_paths(annotations: bytes) -> Iterator[Path]:
     """What webhooks have changed: anything, unless their patch is logged (Kubernetes, "Dynamic admission control")."""
     for call in _MUTATED.findall(annotations):
-        patch = msgspec.json.decode(annotations).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
+        patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
         yield from map(_path_of, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
 
 

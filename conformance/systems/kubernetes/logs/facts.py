@@ -75,7 +75,7 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     loss: tuple[str, ...] | None = None
     """A field that its write has sent, with that value and the one in the response. Empty if there is none; None if unknown."""
     sent: bytes = b""
-    """The body of a patch of the status, which is not compared yet."""
+    """The body of a patch that is compared only if it may have changed nothing."""
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):

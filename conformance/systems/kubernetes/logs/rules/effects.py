@@ -61,15 +61,13 @@ class Effects(Rule):
     def _check_response(self, version: Version, known: Version | None, sighting: Sighting, request: Request) -> None:
         if sighting.loss:
             self._report(version, request, *sighting.loss)
-        elif sighting.sent:
-            # Kubelets' patches of the status are many and large, so only those that may have changed nothing are compared.
-            is_same_size = known is not None and len(known.fullest.content) == len(version.fullest.content)
-            if (is_same_size or version.write is not request) and (loss := _find_loss(sighting.sent, version, request)):
-                self._report(version, request, *loss.texts)
-        elif version.object is not None and version.life.resource in WORKLOADS:
-            replicas = (msgspec.json.decode(version.fullest.content).get("spec") or {}).get("replicas")
-            if replicas not in (None, request.replicas):
-                self._report(version, request, "spec.replicas", str(request.replicas), str(replicas))
+            return
+        is_same_size = known is not None and len(known.fullest.content) == len(version.fullest.content)
+        sent = sighting.sent if is_same_size or version.write is not request else b""
+        if request.replicas is not None and version.life.resource in WORKLOADS:
+            sent = b'{"spec":{"replicas":%d}}' % request.replicas
+        if sent and version.object is not None and (loss := _find_loss(sent, version, request)):
+            self._report(version, request, *loss.texts)
 
     def _report(self, version: Version, request: Request, field: str, sent: str, stored: str) -> None:
         """Unlike webhooks, policies leave no annotation in the audit event."""

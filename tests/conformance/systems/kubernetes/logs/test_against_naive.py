@@ -180,7 +180,7 @@ def watch_falls_silent(logs, source):
 
 
 def write_is_altered(logs, source):
-    logs.write("admin", "services", "other/altered", spec={"ports": [80]})
+    logs.write("admin", "services", "other/altered", spec={"clusterIP": "10.0.2.1", "ports": [80]})
     logs.audit[-1]["requestObject"]["spec"]["ports"] = [source.choice([80, 81])]
 
 

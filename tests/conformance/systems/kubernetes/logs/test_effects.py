@@ -107,6 +107,13 @@ def test_only_an_update_clears_the_labels_that_it_omits(verb, property_):
     assert violated(logs, AUDIT) == property_
 
 
+def test_admission_may_add_to_a_list_that_a_patch_has_emptied():
+    logs = with_pods("n/a", metadata={"finalizers": ["first"]})
+    logs.write("admin", "pods", "n/a", verb="patch", spec={}, metadata={"finalizers": ["another"]})
+    logs.audit[-1]["requestObject"] = {"metadata": {"finalizers": None}}
+    assert violated(logs) is None
+
+
 def test_an_admission_policy_may_have_changed_anything():
     logs = Logs()
     logs.write("admin", "mutatingadmissionpolicies", "/p", spec={})
