@@ -340,8 +340,9 @@ def quota_never_exceeded(logs: Logs) -> bool:
             return True
     for change in changes(logs):
         now = state_at(logs, change.version)
-        quota, pods = now.get(("resourcequotas", "team/q")), [each for each in now if each[0] == "pods"]
-        is_created = change.resource == "pods" and change.object not in state_at(logs, change.version - 1)
+        quota = now.get(("resourcequotas", "team/q"))
+        pods = [each for each in now if each[0] == "pods" and each[1].startswith("team/")]
+        is_created = change.object in pods and change.object not in state_at(logs, change.version - 1)
         if quota and is_created and len(pods) > int(quota.status["hard"]["pods"]):
             return True
     return False
@@ -450,7 +451,8 @@ def release_only_own(logs: Logs) -> bool:
 
 
 def lease_takeover_after_expiry(logs: Logs) -> bool:
-    differ = bound(logs)
+    """In the log of one machine, writes that are out of order prove no difference of clocks."""
+    differ = CLOCKS_S if any(write.user == "system:apiserver" for write in writes(logs)) else bound(logs)
     for before, after in elections(logs):
         old, new = before.spec, after.spec
         passed = seconds(new["renewTime"]) - seconds(old["renewTime"])
