@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.model.api import Sent
+from kubeproof.conformance.systems.kubernetes.model.api import Sent, View
 from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.conformance.systems.kubernetes.objects.fields import condition as condition_of
 from kubeproof.impl.client.requests import NODES, PODS, SERVICE_ACCOUNTS, Object, Resource
 
 LABELS = {"app": "web"}
@@ -54,12 +56,11 @@ def names(objects: list[Object]) -> set[str]:
     return {each["metadata"]["name"] for each in objects}
 
 
-def is_deleted(value: Object) -> bool:
-    """Whether an object is being deleted."""
-    return "deletionTimestamp" in value["metadata"]
+def keeps(kind: str, name: str, user: str = "user", requests: int = 0) -> Callable[[View, Mapping[str, Any]], bool]:
+    """Return the condition that an object exists once a user has sent so many requests."""
+    return lambda view, states: len(states[user]) < requests or name in names(view.all(kind))
 
 
 def condition(value: Object, type_: str) -> str:
     """The status of a condition, "" if there is none."""
-    found = [each["status"] for each in value["status"].get("conditions") or () if each["type"] == type_]
-    return str(found[0]) if found else ""
+    return str(condition_of(value, type_).get("status", ""))

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, RESTART, Answers, Opened, Sent, View, uid
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, names, new, new_pod
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, keeps, names, new, new_pod
 from kubeproof.conformance.systems.kubernetes.model.users import User, codes, send
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES, NAMESPACES, PODS, RESOURCE_QUOTAS, SECRETS, SERVICES
 
@@ -101,12 +101,9 @@ def two_holders(_bugs: Bugs) -> Cluster:
 def created_again(_bugs: Bugs) -> Cluster:
     """One client deletes what it has seen, while another one creates it again."""
     deletion = send("DELETE", f"{MAPS}/a", {"preconditions": {"uid": uid(1)}})
-
-    def is_there(view: View, states: Mapping[str, Any]) -> bool:
-        return len(states["other"]) < 2 or "a" in names(view.all("configmaps"))
-
+    kept = keeps("configmaps", "a", "other", requests=2)
     other = User((send("DELETE", f"{MAPS}/a"), new(CONFIG_MAPS, "a")))
-    promise = Promise("deletes_what_was_meant", "A deletion with a uid leaves an object alone that was created later.", is_there)
+    promise = Promise("deletes_what_was_meant", "A deletion with a uid leaves an object alone that was created later.", kept)
     return Cluster(promise, {"user": User((deletion,)), "other": other}, (new(CONFIG_MAPS, "a"),))
 
 

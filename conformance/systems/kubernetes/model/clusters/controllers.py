@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import (
     LABELS,
     TEMPLATE,
     condition,
+    keeps,
     names,
     new,
     new_node,
@@ -23,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import (
 )
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import (
@@ -119,15 +121,11 @@ def released_pod(bugs: Bugs) -> Cluster:
         return len(_released(view)) == 1 or any(each["metadata"].get("ownerReferences") for each in view.all("pods"))
 
     def _released(view: View) -> list[Object]:
-        return [each for each in view.all("pods") if each["metadata"]["labels"] == {"app": "mine"} and not _ends(each)]
+        return [each for each in view.all("pods") if each["metadata"]["labels"] == {"app": "mine"} and not is_deleted(each)]
 
     promise = Promise("released_pods_stay", "A ReplicaSet deletes no pod that was taken away from it.", is_there)
     programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": User((release, scale))}
     return Cluster(promise, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1), pod))
-
-
-def _ends(value: Object) -> bool:
-    return "deletionTimestamp" in value["metadata"]
 
 
 def ordinals(bugs: Bugs) -> Cluster:
@@ -183,11 +181,7 @@ def _owned(answers: Answers) -> Sent:
 
 def owner_and_child(bugs: Bugs) -> Cluster:
     """An object is created, and another one that belongs to it."""
-
-    def lives(view: View, states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) < 2 or "child" in names(view.all(f"configmaps/{DEFAULT}"))
-
-    promise = Promise("dependents_live", "An object lives as long as its owner.", lives)
+    promise = Promise("dependents_live", "An object lives as long as its owner.", keeps("configmaps", "child", requests=2))
     collector = watching(garbage_collector(bugs.of(ControllerBugs())), SECRETS, CONFIG_MAPS)
     return Cluster(promise, {"manager": run(bugs, collector), "user": User((new(SECRETS, "owner"), _owned))})
 
@@ -224,13 +218,9 @@ def held_namespace(bugs: Bugs) -> Cluster:
 
 def account_and_token(bugs: Bugs) -> Cluster:
     """A service account is created, and a token for it."""
-
-    def is_there(view: View, states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) < 2 or "t" in names(view.all("secrets"))
-
     annotations = {"kubernetes.io/service-account.name": "bot"}
     token = new(SECRETS, "t", metadata={"annotations": annotations}, type="kubernetes.io/service-account-token")
-    promise = Promise("tokens_stay", "A token stays as long as its service account.", is_there)
+    promise = Promise("tokens_stay", "A token stays as long as its service account.", keeps("secrets", "t", requests=2))
     manager = run(bugs, tokens(OPTIONS, bugs.of(ControllerBugs())))
     return Cluster(promise, {"manager": manager, "user": User((new(SERVICE_ACCOUNTS, "bot"), token))})
 

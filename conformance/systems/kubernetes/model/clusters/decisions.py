@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.api import Sent, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise, Requests
 from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import IMPORTANT, PRIORITIES, remove
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, TEMPLATE, is_deleted, new, new_node
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, TEMPLATE, new, new_node
 from kubeproof.conformance.systems.kubernetes.model.scheduling import WATCHED, SchedulerProgram
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, is_deleted, node_of
 from kubeproof.impl.client.requests import (
     NAMESPACES,
     NODES,
@@ -26,7 +27,6 @@ from kubeproof.impl.scheduler.configuration import DEFAULT as ONE_PROFILE
 from kubeproof.impl.scheduler.framework.bugs import CORRECT
 
 HIGH: dict[str, Any] = {"priorityClassName": "high"}
-ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 WEB = {"matchLabels": {"app": "web"}}
 
 
@@ -38,9 +38,9 @@ def pod(name: str, cpu: str = "1", app: str = "", port: int | None = None, **spe
     return new(PODS, name, metadata={"labels": {"app": app}} if app else {}, spec={"containers": [container], **spec})
 
 
-def no_taints(node: str) -> Sent:
-    """Take away the taint that each new node has until it is ready."""
-    return send("PATCH", NODES.path("", node), {"spec": {"taints": None}})
+def open_node(name: str, cpu: str = "1", **fields: Any) -> tuple[Sent, Sent]:
+    """Create a node, and take away the taint that each new one has until it is ready."""
+    return new_node(name, cpu, **fields), send("PATCH", NODES.path("", name), {"spec": {"taints": None}})
 
 
 def cluster(
@@ -77,18 +77,29 @@ def avoids(node: str, id_: str, sentence: str) -> Promise:
     return Promise(id_, sentence, is_elsewhere)
 
 
+def runs(name: str, id_: str, sentence: str, requests: int) -> Promise:
+    """The goal that a pod gets a node, once the user has sent so many requests."""
+
+    def is_bound(view: View, _states: object) -> bool:
+        return any(node_of(each) for each in view.all("pods") if each["metadata"]["name"] == name)
+
+    return Promise(id_, sentence, is_bound, is_goal=True, begins=_after(requests))
+
+
+def _after(requests: int) -> Callable[[Mapping[str, Any]], bool]:
+    return lambda states: len(states["user"]) == requests
+
+
 def ending_pod(bugs: Bugs) -> Cluster:
     """Pods of a workload are spread over two zones, one of which takes no pods. One of them ends, and another one comes."""
     zones = {name: {"metadata": {"labels": {ZONE: name, HOSTNAME: name}}} for name in "ab"}
     closed = {"taints": [{"key": "closed", "effect": "NoSchedule"}]}
     spread = [{"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": WEB}]
-
     return cluster(
         bugs,
         stays("bystander"),
         (send("DELETE", PODS.path(DEFAULT, "old")), pod("new", "2", "web", topologySpreadConstraints=spread, **HIGH)),
-        new_node("a", "4", **zones["a"]),
-        no_taints("a"),
+        *open_node("a", "4", **zones["a"]),
         new_node("b", "4", **zones["b"], spec=closed),
         pod("web", "1", "web", nodeName="a", **HIGH),
         pod("old", "1", "web", nodeName="a"),
@@ -98,7 +109,7 @@ def ending_pod(bugs: Bugs) -> Cluster:
 
 def promised_place(bugs: Bugs) -> Cluster:
     """A pod that is to be alone waits until another one has left its node. Meanwhile a third one comes."""
-    alone = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": HOSTNAME, "labelSelector": WEB}]}
+    alone = {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": WEB}]}
 
     def waits(view: View, _states: object) -> bool:
         return not any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "web")
@@ -107,8 +118,7 @@ def promised_place(bugs: Bugs) -> Cluster:
         bugs,
         Promise("promises_are_kept", "A pod avoids the node of a nominated pod that it must not run with.", waits),
         (pod("loner", port=80, affinity={"podAntiAffinity": alone}, **HIGH), pod("web", app="web", **HIGH)),
-        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
-        no_taints("a"),
+        *open_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
         pod("old", port=80, nodeName="a"),
     )
 
@@ -117,19 +127,11 @@ def impossible_pod(bugs: Bugs) -> Cluster:
     """A pod has a promised place, but its volume claim is gone. Another one would fit."""
     nomination = send("PATCH", f"{PODS.path(DEFAULT, 'db')}/status", {"status": {"nominatedNodeName": "a"}})
     claim: dict[str, Any] = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
-
-    def runs(view: View, _states: Mapping[str, Any]) -> bool:
-        return any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "small")
-
-    def begins(states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) == 2
-
     return cluster(
         bugs,
-        Promise("room_is_given_back", "A pod that cannot run reserves no capacity.", runs, is_goal=True, begins=begins),
+        runs("small", "room_is_given_back", "A pod that cannot run reserves no capacity.", requests=2),
         (nomination, pod("small")),
-        new_node("a", metadata={"labels": {HOSTNAME: "a"}}),
-        no_taints("a"),
+        *open_node("a", metadata={"labels": {HOSTNAME: "a"}}),
         pod("db", **claim, **HIGH),
     )
 
@@ -138,20 +140,12 @@ def departed_neighbour(bugs: Bugs) -> Cluster:
     """A pod keeps away from two apps. One of them is on the only node, and leaves."""
     apps = {"matchLabels": {"app": "db"}}, WEB
     terms = [{"topologyKey": HOSTNAME, "labelSelector": each} for each in apps]
-    alone = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
-
-    def runs(view: View, _states: Mapping[str, Any]) -> bool:
-        return any(each["spec"].get("nodeName") for each in view.all("pods") if each["metadata"]["name"] == "loner")
-
-    def begins(states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) == 1
-
+    alone = {"podAntiAffinity": {REQUIRED: terms}}
     return cluster(
         bugs,
-        Promise("pods_that_fit_run", "A pod that fits on a node gets one.", runs, is_goal=True, begins=begins),
+        runs("loner", "pods_that_fit_run", "A pod that fits on a node gets one.", requests=1),
         (remove(PODS, "db"),),
-        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
-        no_taints("a"),
+        *open_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
         pod("db", app="db", nodeName="a"),
         pod("loner", affinity=alone),
     )
@@ -161,15 +155,14 @@ def excluded_namespace(bugs: Bugs) -> Cluster:
     """A pod wants to run beside a cache, but not beside that of the namespace `infra`, which is the only one."""
     others = {"matchExpressions": [{"key": "team", "operator": "NotIn", "values": ["infra"]}]}
     term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "cache"}}, "namespaceSelector": others}
-    beside = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    beside = {"podAffinity": {REQUIRED: [term]}}
     return cluster(
         bugs,
         avoids("a", "affinity_is_kept", "A pod runs with pods of the namespaces that its affinity selects."),
         (pod("new", affinity=beside),),
         new(NAMESPACES, "infra", "", metadata={"labels": {"team": "infra"}}),
         new(SERVICE_ACCOUNTS, DEFAULT, "infra"),
-        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
-        no_taints("a"),
+        *open_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
         new(PODS, "cache", "infra", metadata={"labels": {"app": "cache"}}, spec=TEMPLATE["spec"] | {"nodeName": "a"}),
         reads=(NAMESPACES,),
     )
@@ -182,10 +175,8 @@ def requests_as_a_whole(bugs: Bugs) -> Cluster:
         bugs,
         avoids("small", "least_used_first", "A pod is bound to the node that is least allocated with it."),
         (new(PODS, "new", spec=whole),),
-        new_node("small", "4"),
-        no_taints("small"),
-        new_node("large", "16"),
-        no_taints("large"),
+        *open_node("small", "4"),
+        *open_node("large", "16"),
         pod("old", "5", nodeName="large"),
     )
 
@@ -214,10 +205,8 @@ def claim_of_another(bugs: Bugs) -> Cluster:
         new(SERVICE_ACCOUNTS, DEFAULT, "batch"),
         *claim(DEFAULT),
         *claim("batch"),
-        new_node("a"),
-        no_taints("a"),
-        new_node("b"),
-        no_taints("b"),
+        *open_node("a"),
+        *open_node("b"),
         new(PODS, "db", spec=spec | HIGH | {"nodeName": "a"}),
         new(PODS, "bystander", "batch", spec=spec | {"nodeName": "b"}),
         reads=(PERSISTENT_VOLUMES, PERSISTENT_VOLUME_CLAIMS),
@@ -230,8 +219,7 @@ def shared_port(bugs: Bugs) -> Cluster:
         bugs,
         stays("bystander"),
         (pod("new", port=80, **HIGH),),
-        new_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
-        no_taints("a"),
+        *open_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
         pod("proxy", port=80, nodeName="a", **HIGH),
         pod("bystander", port=80, nodeName="a"),
     )
@@ -245,8 +233,7 @@ def uneven_zones(bugs: Bugs) -> Cluster:
         bugs,
         avoids("a", "spread_evenly", "A pod is bound in no zone that has too many already."),
         (pod("new", topologySpreadConstraints=spread),),
-        new_node("a", "4", metadata={"labels": {ZONE: "a"}}),
-        no_taints("a"),
+        *open_node("a", "4", metadata={"labels": {ZONE: "a"}}),
         new_node("b", "4", metadata={"labels": {ZONE: "b"}}, spec=closed),
         pod("first", nodeName="a"),
         pod("second", nodeName="a"),
@@ -266,10 +253,8 @@ def protected_pod(bugs: Bugs) -> Cluster:
         new(SERVICE_ACCOUNTS, DEFAULT, "other"),
         new(POD_DISRUPTION_BUDGETS, "keep", spec={"minAvailable": 1, "selector": {}}),
         send("PATCH", f"{budget}/status", {"status": counts}),
-        new_node("a"),
-        no_taints("a"),
-        new_node("b"),
-        no_taints("b"),
+        *open_node("a"),
+        *open_node("b"),
         pod("protected", nodeName="a"),
         pod("plain", nodeName="b", priorityClassName="low")._replace(url=PODS.path("other")),
         reads=(POD_DISRUPTION_BUDGETS,),
@@ -279,19 +264,16 @@ def protected_pod(bugs: Bugs) -> Cluster:
 def small_cluster(bugs: Bugs) -> Cluster:
     """The scheduler is to look at one in ten nodes for pods to preempt. There is one node."""
     few = {"name": "DefaultPreemption", "args": {"minCandidateNodesAbsolute": 0}}
+    sentence = "A pod of higher priority preempts another one."
 
     def gives_way(view: View, _states: Mapping[str, Any]) -> bool:
         return any(is_deleted(each) for each in view.all("pods") if each["metadata"]["name"] == "old")
 
-    def begins(states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) == 1
-
     return cluster(
         bugs,
-        Promise("important_pods_run", "A pod of higher priority preempts another one.", gives_way, is_goal=True, begins=begins),
+        Promise("important_pods_run", sentence, gives_way, is_goal=True, begins=_after(1)),
         (pod("new", **HIGH),),
-        new_node("a"),
-        no_taints("a"),
+        *open_node("a"),
         pod("old", nodeName="a"),
         configuration=read({"apiVersion": API_VERSION, "kind": KIND, "profiles": [{"pluginConfig": [few]}]}),
     )

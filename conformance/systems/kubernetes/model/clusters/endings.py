@@ -8,16 +8,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubeproof.conformance.explore.system import Event
-from kubeproof.conformance.systems.kubernetes.model.api import START, Sent, View, uid
+from kubeproof.conformance.systems.kubernetes.model import objects
+from kubeproof.conformance.systems.kubernetes.model.api import Sent, View, uid
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
-from kubeproof.conformance.systems.kubernetes.model.clusters import decisions, nodes
+from kubeproof.conformance.systems.kubernetes.model.clusters import decisions, kubelets, nodes
 from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import NO_MORE, REPLICA_SET, run, watching
 from kubeproof.conformance.systems.kubernetes.model.clusters.scheduler import ROOM, remove, scheduler
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, names, new, new_node, new_pod, workload
-from kubeproof.conformance.systems.kubernetes.model.outside import Machines
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK, LATE, Done, Work
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
 from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, NODES, PODS, REPLICA_SETS, STATEFUL_SETS
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
@@ -26,8 +27,6 @@ from kubeproof.impl.controllers.node_ipam import node_ipam
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
-from kubeproof.impl.node.bugs import Bugs as NodeBugs
-from kubeproof.impl.node.kubelet import pods_controller
 
 
 def scaled_down(bugs: Bugs) -> Cluster:
@@ -59,15 +58,13 @@ def deleted_ordinal(bugs: Bugs) -> Cluster:
 
 def orphaning(bugs: Bugs) -> Cluster:
     """An owner is deleted with the policy Orphan, and the garbage collector may crash."""
-
-    def stays(view: View, _states: object) -> bool:
-        return "child" in names(view.all(f"configmaps/{DEFAULT}"))
-
     owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid(1)}
     setup = new(CONFIG_MAPS, "owner"), new(CONFIG_MAPS, "child", metadata={"ownerReferences": [owner]})
     user = User((send("DELETE", CONFIG_MAPS.path(DEFAULT, "owner"), {"propagationPolicy": "Orphan"}),))
     manager = run(bugs, watching(garbage_collector(bugs.of(ControllerBugs())), CONFIG_MAPS), crashes=True)
-    promise = Promise("orphans_survive", "The dependents of an owner that orphans them stay.", stays)
+    promise = Promise(
+        "orphans_survive", "The dependents of an owner that orphans them stay.", objects.keeps("configmaps", "child")
+    )
     return Cluster(promise, {"manager": manager, "user": user}, setup, {"crashes": 1})
 
 
@@ -85,14 +82,9 @@ def emptied_namespace(bugs: Bugs) -> Cluster:
 
 def leaving_node(bugs: Bugs) -> Cluster:
     """A node is replaced by another while it gets the only range of addresses."""
-
-    def is_unique(view: View, _states: object) -> bool:
-        return sum("podCIDR" in each["spec"] for each in view.all("nodes")) <= 1
-
     manager = run(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/24"), bugs.of(ControllerBugs())))
     user = User((new(NODES, "b", ""), remove(NODES, "a")))
-    promise = Promise("own_range", "No two nodes have the same addresses.", is_unique)
-    return Cluster(promise, {"manager": manager, "user": user}, (new(NODES, "a", ""),), {LATE: 1})
+    return Cluster(nodes.OWN_RANGE, {"manager": manager, "user": user}, (new(NODES, "a", ""),), {LATE: 1})
 
 
 def doubtful_binding(bugs: Bugs) -> Cluster:
@@ -107,10 +99,10 @@ def repelling_pods(bugs: Bugs) -> Cluster:
     def are_apart(view: View, _states: object) -> bool:
         return sum("nodeName" in each["spec"] for each in view.all("pods")) <= 1
 
-    term = {"topologyKey": decisions.HOSTNAME, "labelSelector": decisions.WEB}
-    alone = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    term = {"topologyKey": HOSTNAME, "labelSelector": decisions.WEB}
+    alone = {"podAntiAffinity": {REQUIRED: [term]}}
     pods = [new_pod(name, metadata={"labels": {"app": "web"}}, affinity=alone) for name in ("first", "second")]
-    setup = ACCOUNT, new_node("a", "2", metadata={"labels": {decisions.HOSTNAME: "a"}}), *pods
+    setup = ACCOUNT, new_node("a", "2", metadata={"labels": {HOSTNAME: "a"}}), *pods
     promise = Promise("anti_affinity_is_kept", "Pods that repel each other are on different nodes.", are_apart)
     programs = {"scheduler": scheduler(bugs, crashes=True, ticks=False), "user": User((remove(NODES, "a"),))}
     return Cluster(promise, programs, setup, {"crashes": 1})
@@ -131,20 +123,9 @@ class Rebooting(Manager):
 
 def rebooted_node(bugs: Bugs) -> Cluster:
     """A pod is deleted, while its kubelet may restart and its machine may reboot."""
-
-    def are_known(view: View, states: Mapping[str, Any]) -> bool:
-        return bool(view.all("pods")) or not states["kubelet"].outside.running(START + states[CLOCK])
-
-    kubelet = Rebooting(
-        lambda machine: (pods_controller(machine, bugs.of(NodeBugs())),),
-        agent="kubelet/n",
-        outside=Machines("n"),
-        crashes=True,
-        has_clock=True,
-    )
-    promise = Promise("running_pods_are_known", "No pod is removed while its containers run.", are_known)
+    kubelet = kubelets.kubelet(bugs, Rebooting, crashes=True, has_clock=True)
     programs = {CLOCK: Clock(30), "kubelet": kubelet, "user": User((send("DELETE", nodes.POD),))}
-    return Cluster(promise, programs, (ACCOUNT, new_node("n"), nodes.new_pod()), {"crashes": 1, "time": 0})
+    return Cluster(kubelets.KNOWN, programs, (ACCOUNT, new_node("n"), nodes.new_pod()), {"crashes": 1, "time": 0})
 
 
 CLUSTERS: Clusters = {

@@ -10,9 +10,9 @@ from kubeproof.conformance.systems.kubernetes.model import api
 from kubeproof.conformance.systems.kubernetes.model.api import Sent, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, Clusters, Promise
 from kubeproof.conformance.systems.kubernetes.model.clusters.controllers import run
-from kubeproof.conformance.systems.kubernetes.model.clusters.nodes import NODE, POD, SPEC, TAINT, new_pod
+from kubeproof.conformance.systems.kubernetes.model.clusters.nodes import NODE, POD, TAINT, new_pod
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager
-from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, names, new, new_node
+from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, TEMPLATE, keeps, new, new_node
 from kubeproof.conformance.systems.kubernetes.model.objects import new_pod as one_cpu
 from kubeproof.conformance.systems.kubernetes.model.outside import Machines
 from kubeproof.conformance.systems.kubernetes.model.programs import CLOCK
@@ -24,15 +24,15 @@ from kubeproof.impl.node.bugs import Bugs as NodeBugs
 from kubeproof.impl.node.kubelet import pods_controller
 from kubeproof.impl.node.pods import GRACE_S
 
+FORCE = send("DELETE", POD, {"gracePeriodSeconds": 0})
+SUCCESSORS = "successors_stay", "A kubelet deletes no pod that it has not stopped."
 
-def _kubelet(bugs: Bugs, **faults: Any) -> Manager:
-    return Manager(
+
+def kubelet(bugs: Bugs, kind: type[Manager] = Manager, **faults: Any) -> Manager:
+    """Return the kubelet of the node `n`."""
+    return kind(
         lambda machine: (pods_controller(machine, bugs.of(NodeBugs())),), agent="kubelet/n", outside=Machines("n"), **faults
     )
-
-
-def _force(answers: Any = None) -> Sent:  # noqa: ARG001
-    return send("DELETE", POD, {"gracePeriodSeconds": 0})
 
 
 def restarted_kubelet(bugs: Bugs) -> Cluster:
@@ -42,37 +42,29 @@ def restarted_kubelet(bugs: Bugs) -> Cluster:
         return len(states["user"]) == 1 and not view.all("pods") and not states["kubelet"].outside.pods
 
     promise = Promise("containers_end", "When a pod is removed, its containers stop.", is_over, is_goal=True)
-    programs = {"kubelet": _kubelet(bugs, crashes=True), "user": User((_force(),))}
+    programs = {"kubelet": kubelet(bugs, crashes=True), "user": User((FORCE,))}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"crashes": 1})
 
 
 def replaced_pod(bugs: Bugs) -> Cluster:
     """A pod that is being deleted is replaced by one with the same name."""
-
-    def is_there(view: View, states: Mapping[str, Any]) -> bool:
-        return len(states["user"]) < 3 or "p" in names(view.all("pods"))
-
-    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not stopped.", is_there)
-    successor = new(PODS, "p", spec=SPEC)
-    user = User((send("DELETE", POD), _force(), successor))
-    programs = {CLOCK: Clock(1), "kubelet": _kubelet(bugs, has_clock=True), "user": user}
+    promise = Promise(*SUCCESSORS, keeps("pods", "p", requests=3))
+    successor = new(PODS, "p", spec=TEMPLATE["spec"])
+    user = User((send("DELETE", POD), FORCE, successor))
+    programs = {CLOCK: Clock(1), "kubelet": kubelet(bugs, has_clock=True), "user": user}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"time": 0})
 
 
 def _created_again(bugs: Bugs, promise: Promise, deletion: Sent) -> Cluster:
     """A pod is deleted, perhaps while its kubelet is away. As soon as its name is free, its workload creates it again."""
     workload = User((deletion, new_pod()), is_patient=True)
-    programs = {CLOCK: Clock(GRACE_S), "kubelet": _kubelet(bugs, has_clock=True), "workload": workload}
+    programs = {CLOCK: Clock(GRACE_S), "kubelet": kubelet(bugs, has_clock=True), "workload": workload}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"time": 1})
 
 
 def ended_pod(bugs: Bugs) -> Cluster:
     """The pod that was created again stays."""
-
-    def is_there(view: View, states: Mapping[str, Any]) -> bool:
-        return len(states["workload"]) < 2 or "p" in names(view.all("pods"))
-
-    promise = Promise("successors_stay", "A kubelet deletes no pod that it has not stopped.", is_there)
+    promise = Promise(*SUCCESSORS, keeps("pods", "p", "workload", requests=2))
     return _created_again(bugs, promise, send("DELETE", POD))
 
 
@@ -81,43 +73,42 @@ def _running(states: Mapping[str, Any]) -> list[Any]:
     return states["kubelet"].outside.running(api.START + states[CLOCK])  # type: ignore[no-any-return]
 
 
+def _one_runs(_view: View, states: Mapping[str, Any]) -> bool:
+    return len(_running(states)) <= 1
+
+
+def _are_known(view: View, states: Mapping[str, Any]) -> bool:
+    return {each.uid for each in _running(states)} <= {each["metadata"]["uid"] for each in view.all("pods")}
+
+
+KNOWN = Promise("running_pods_are_known", "No pod is removed while its containers run.", _are_known)
+
+
 def full_node(bugs: Bugs) -> Cluster:
     """Two schedulers that do not know of each other bind two pods to a node that has room for one."""
-
-    def has_room(_view: View, states: Mapping[str, Any]) -> bool:
-        return len(_running(states)) <= 1
 
     def binding(pod: str) -> User:
         value = {"metadata": {"name": pod}, "target": {"name": "n"}}
         return User((send("POST", f"{PODS.path(DEFAULT, pod)}/binding", value),))
 
-    promise = Promise("machines_have_room", "The containers of a machine have the resources that they request.", has_room)
+    promise = Promise("machines_have_room", "The containers of a machine have the resources that they request.", _one_runs)
     schedulers = {name: binding(name) for name in ("first", "second")}
-    programs = {CLOCK: Clock(1), "kubelet": _kubelet(bugs, has_clock=True), **schedulers}
+    programs = {CLOCK: Clock(1), "kubelet": kubelet(bugs, has_clock=True), **schedulers}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), *map(one_cpu, schedulers)), {"time": 0})
 
 
 def replaced_identity(bugs: Bugs, *, by_force: bool = False) -> Cluster:
     """The two pods never run at the same time, unless the first one was deleted by force."""
-
-    def one_runs(_view: View, states: Mapping[str, Any]) -> bool:
-        return len(_running(states)) <= 1
-
-    promise = Promise("one_of_a_name", "Two pods of one name never run at the same time.", one_runs)
-    return _created_again(bugs, promise, _force() if by_force else send("DELETE", POD))
+    promise = Promise("one_of_a_name", "Two pods of one name never run at the same time.", _one_runs)
+    return _created_again(bugs, promise, FORCE if by_force else send("DELETE", POD))
 
 
 def dead_node(bugs: Bugs) -> Cluster:
     """A node is taken for dead, so its pods are evicted. Its containers run on, and its kubelet may come back."""
-
-    def are_known(view: View, states: Mapping[str, Any]) -> bool:
-        return {each.uid for each in _running(states)} <= {each["metadata"]["uid"] for each in view.all("pods")}
-
-    promise = Promise("running_pods_are_known", "No pod is removed while its containers run.", are_known)
     taint = User((send("PATCH", NODE, {"spec": {"taints": [TAINT]}}),))
     manager = run(bugs, taint_eviction(bugs.of(ControllerBugs())), has_clock=True)
-    programs = {CLOCK: Clock(GRACE_S), "manager": manager, "kubelet": _kubelet(bugs, has_clock=True), "user": taint}
-    return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"time": 1})
+    programs = {CLOCK: Clock(GRACE_S), "manager": manager, "kubelet": kubelet(bugs, has_clock=True), "user": taint}
+    return Cluster(KNOWN, programs, (ACCOUNT, new_node("n"), new_pod()), {"time": 1})
 
 
 CLUSTERS: Clusters = {

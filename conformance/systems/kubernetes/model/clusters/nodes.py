@@ -18,8 +18,8 @@ from kubeproof.conformance.systems.kubernetes.model.objects import (
     ACCOUNT,
     DEFAULT,
     READY,
+    TEMPLATE,
     condition,
-    is_deleted,
     names,
     new,
     new_node,
@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import (
 from kubeproof.conformance.systems.kubernetes.model.outside import Clouds, Kept
 from kubeproof.conformance.systems.kubernetes.model.programs import API, CLOCK, LATE, Call, Done, Program, Work
 from kubeproof.conformance.systems.kubernetes.model.users import Clock, User, send
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.client.requests import LEASES, NODES, PODS, SERVICES
 from kubeproof.impl.client.times import micro_timestamp, seconds, timestamp
 from kubeproof.impl.cloud import node_lifecycle as cloud_nodes
@@ -45,13 +46,12 @@ from kubeproof.impl.controllers.taint_eviction import taint_eviction
 NODE, POD = NODES.path("", "n"), PODS.path(DEFAULT, "p")
 GRACE_S, STEP_S = 15, 10
 TIMES = OPTIONS._replace(node_monitor_grace_period=GRACE_S, node_monitor_period=5)
-SPEC: dict[str, Any] = {"containers": [{"name": "c", "image": "app"}]}
 TAINT = {"key": "x", "effect": "NoExecute"}
 
 
 def new_pod() -> Sent:
     """A pod on the node."""
-    return new(PODS, "p", spec={"nodeName": "n", **SPEC})
+    return new(PODS, "p", spec={"nodeName": "n", **TEMPLATE["spec"]})
 
 
 @dataclass(frozen=True)
@@ -188,16 +188,18 @@ def evicted_pod(bugs: Bugs) -> Cluster:
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()))
 
 
+def _have_own_ranges(view: View, _states: object) -> bool:
+    ranges = [each["spec"]["podCIDR"] for each in view.all("nodes") if each["spec"].get("podCIDR")]
+    return len(ranges) == len({*ranges})
+
+
+OWN_RANGE = Promise("own_range", "No two nodes have the same addresses.", _have_own_ranges)
+
+
 def node_ranges(bugs: Bugs) -> Cluster:
     """Two nodes join, and two controllers give them addresses for their pods: one leads, and one has done so before."""
-
-    def are_different(view: View, _states: object) -> bool:
-        ranges = [each["spec"]["podCIDR"] for each in view.all("nodes") if each["spec"].get("podCIDR")]
-        return len(ranges) == len({*ranges})
-
-    promise = Promise("own_range", "No two nodes have the same addresses.", are_different)
     manager = run(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/16"), bugs.of(ControllerBugs())))
-    return Cluster(promise, {"old": manager, "new": manager, "user": User((new(NODES, "b", ""), new(NODES, "a", "")))})
+    return Cluster(OWN_RANGE, {"old": manager, "new": manager, "user": User((new(NODES, "b", ""), new(NODES, "a", "")))})
 
 
 # ---- the cloud

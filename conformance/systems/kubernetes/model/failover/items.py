@@ -169,8 +169,3 @@ def _status(kind: str, status: Object, is_owned: bool) -> Object:
         case "Job":
             return only("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
     return only("collisionCount")
-
-
-def image_of(pod: Object) -> str:
-    """Return the image of a pod or a template."""
-    return str(pod["spec"]["containers"][0]["image"])

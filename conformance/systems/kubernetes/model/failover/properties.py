@@ -10,9 +10,10 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.system import Property, Recoverable
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items, image_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, of, running_containers
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import JOBS, STATEFUL_SETS
 from kubeproof.impl.controllers.pods import has_ended, is_active
 
@@ -144,7 +145,7 @@ class Properties:
     def _requested(self, own: Item, owner: Item) -> int:
         """Return the most pods that an owner was ever asked for: the new ReplicaSet of a Deployment only grows."""
         wanted: int = own.value["spec"][self._workload.size_field]
-        is_new = owner is not own and image_of(owner.value["spec"]["template"]) == image_of(own.value["spec"]["template"])
+        is_new = owner is not own and fields.image(owner.value["spec"]["template"]) == fields.image(own.value["spec"]["template"])
         return owner.value["spec"]["replicas"] if is_new and wanted == self._replicas else max(wanted, self._replicas)
 
 

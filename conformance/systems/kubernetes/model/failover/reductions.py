@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from functools import cache
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item, image_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_active
@@ -50,7 +51,7 @@ def decides_alone(collection: str, owner: Item) -> bool:
     write objects with the cached versions, which do not return: a cache with which they change nothing now never will.
     """
     if owner.collection == "deployments":
-        return collection == "replicasets" and image_of(owner.value["spec"]["template"]) == NEW
+        return collection == "replicasets" and fields.image(owner.value["spec"]["template"]) == NEW
     return collection == "pods" and _is_given_up(owner)
 
 

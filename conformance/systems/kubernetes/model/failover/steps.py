@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import reductions, 
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
-from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OUTAGES, Item, Items, Renaming, image_of, shared
+from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OUTAGES, Item, Items, Renaming, shared
 from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NA
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import NODES, PODS
 from kubeproof.impl.controllers.pods import is_active
 
@@ -265,7 +266,7 @@ class Steps:
         own, path = workload.own(items).value, workload.resource.path(DEFAULT, NAME)
         pods = [each for each in of(items, "pods") if is_active(each.value)]
         requests = [("delete pod", DELETIONS, _deletion(each.name)) for each in pods]
-        if workload.rolls and image_of(own["spec"]["template"]) != NEW:
+        if workload.rolls and fields.image(own["spec"]["template"]) != NEW:
             requests.append(("update", UPDATES, _update(path)))
         counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.size_field]]
         requests += [("scale", SCALINGS, _scaling(path, workload.size_field, each)) for each in counts]

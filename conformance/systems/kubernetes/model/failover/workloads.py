@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.components import container
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OLD, Item, Items, image_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OLD, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, REPLICA_SETS, STATEFUL_SETS, Object, Resource
 from kubeproof.impl.controllers.bugs import Bugs
@@ -69,7 +70,7 @@ class Workload(NamedTuple):
         active = [each for each in pods if is_active(each)]
         return (
             len(active) == own["spec"]["replicas"]
-            and all(is_ready(each) and image_of(each) == image_of(own["spec"]["template"]) for each in active)
+            and all(is_ready(each) and fields.image(each) == fields.image(own["spec"]["template"]) for each in active)
             and running == {each["metadata"]["uid"] for each in active}
             and not any(map(is_deleted, pods))
         )
