@@ -130,7 +130,6 @@ MOVED = {
     "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
     "conformance.systems.kubernetes.manifests.inputs.reading": "conformance.systems.kubernetes.manifests.reading",
     "conformance.systems.kubernetes.manifests.inputs.accepted": "conformance.systems.kubernetes.manifests.accepted",
-    "conformance.systems.kubernetes.manifests.inputs.checks": "conformance.systems.kubernetes.manifests.checks",
     "conformance.systems.kubernetes.manifests.inputs": "conformance.systems.kubernetes.inputs",
     "conformance.systems.kubernetes.answers.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
     "conformance.systems.kubernetes.scripted.rules": "conformance.systems.kubernetes.rules",

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import HOST, ZONE
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -212,7 +212,7 @@ def _is_old(pod: PodInfo) -> bool:
 
 def _provision(claim: ObjectInfo, node: NodeInfo) -> Request:
     """Create the volume for a claim. One for many nodes is usually reachable from all."""
-    key = ZONE if ZONE in node.labels else HOST
+    key = ZONE if ZONE in node.labels else HOSTNAME
     terms = [{"matchExpressions": [{"key": key, "operator": "In", "values": [node.labels.get(key, "")]}]}]
     is_near = key in node.labels and not any(mode.endswith("Many") for mode in claim.spec["accessModes"])
     spec = {

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from tests.conformance.systems.kubernetes.inputs.test_reading import APART, BOTH, WEB, annotated
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.scenarios.project import read_project
 from tests import commands
+from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BOTH, WEB, annotated
 
 STUCK = APART % "kubernetes.io/hostname"
 """With as many nodes as replicas, the first new pod of a rollout fits nowhere."""

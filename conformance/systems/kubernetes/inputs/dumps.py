@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, owners
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.controllers.template_hash import template_hash
@@ -15,7 +16,7 @@ HASH, REVISION = "pod-template-hash", "deployment.kubernetes.io/revision"
 
 def is_finished(found: Found) -> bool:
     """Whether an object is a pod that has ended, and takes no capacity any more."""
-    return found.kind.name == "Pod" and found.value.get("status", {}).get("phase") in ("Succeeded", "Failed")
+    return found.kind.name == "Pod" and has_ended(found.value)
 
 
 def controller_of(value: Object) -> Ref | None:
@@ -46,7 +47,7 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
 
 
 def _controller(value: Object) -> Object | None:
-    return next((each for each in value["metadata"].get("ownerReferences", ()) if each.get("controller")), None)
+    return next((each for each in owners(value) if each.get("controller")), None)
 
 
 def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:

@@ -11,6 +11,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import autoscalers
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
 from kubeproof.impl.apiserver.strategy import Object
@@ -18,13 +19,12 @@ from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
 from kubeproof.impl.scheduler.plugins.requests import Amounts, allocatable, is_extended, requests
 
-HOST, ZONE, OLD_ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone", "failure-domain.beta.kubernetes.io/zone"
+OLD_ZONE = "failure-domain.beta.kubernetes.io/zone"
 OF_KUBELET = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 USUAL = OF_KUBELET | {"topology.kubernetes.io/region": "region-1"}
 SIZE = {"cpu": "16", "memory": "64Gi", "ephemeral-storage": "500Gi", "pods": "110"}
 ZONES, NODES_MAX = 3, 5_000
 """Kubernetes supports no more nodes."""
-REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 Selection = Mapping[str, Sequence[str]]
 """The values of each label with which a pod is content."""
@@ -59,7 +59,7 @@ def invented(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list
     selections = [_selection(each.pod) for each in demands]
     zone_names = _names(selections, (ZONE, OLD_ZONE), "zone", zones)
     pools = _pools(selections, demands)
-    names = iter(_names(selections, (HOST,), "node", count * len(pools)))
+    names = iter(_names(selections, (HOSTNAME,), "node", count * len(pools)))
     nodes = [_node(next(names), zone_names[number % zones], pool, size) for pool in pools for number in range(count)]
     spare = "" if wanted.number else ", one to spare in each zone"
     capacity = wanted.size or "capacity for all pods"
@@ -78,13 +78,13 @@ def completed(node: Found) -> Found:
     if node.is_saved:
         return node
     metadata, status = node.value["metadata"], node.value.get("status", {})
-    labels = OF_KUBELET | {HOST: metadata["name"]} | metadata.get("labels", {})
+    labels = OF_KUBELET | {HOSTNAME: metadata["name"]} | metadata.get("labels", {})
     size = SIZE | status.get("allocatable", {})
     return node._replace(value=node.value | {"metadata": metadata | {"labels": labels}, "status": status | {"allocatable": size}})
 
 
 def _node(name: str, zone: str, labels: Mapping[str, str], size: Mapping[str, str]) -> Found:
-    metadata = {"name": name, "labels": USUAL | {HOST: name, ZONE: zone, OLD_ZONE: zone, **labels}}
+    metadata = {"name": name, "labels": USUAL | {HOSTNAME: name, ZONE: zone, OLD_ZONE: zone, **labels}}
     status = {"capacity": size, "allocatable": size, "conditions": [{"type": "Ready", "status": "True"}]}
     return Found(BY_RESOURCE["nodes"], {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {}, "status": status})
 
@@ -148,7 +148,7 @@ def _apart(demands: Sequence[_Demand]) -> int:
         rivals = [
             each.replicas or 0
             for each in demands
-            if any(term.key == HOST and term.selects(each.pod) for term in terms) or _host_ports(pod) & _host_ports(each.pod)
+            if any(term.key == HOSTNAME and term.selects(each.pod) for term in terms) or _host_ports(pod) & _host_ports(each.pod)
         ]
         most = max(most, sum(rivals))
     return most
@@ -198,7 +198,7 @@ def _pools(selections: Sequence[Selection], demands: Sequence[_Demand]) -> list[
     """The labels of each pool of nodes. Workloads share a pool unless they want different values of a label."""
     pools: list[dict[str, str]] = [{}]
     for selection, demand in sorted(zip(selections, demands, strict=True), key=lambda each: each[1].replicas is None):
-        wanted = {key: values for key, values in selection.items() if key not in (HOST, ZONE, OLD_ZONE)}
+        wanted = {key: values for key, values in selection.items() if key not in (HOSTNAME, ZONE, OLD_ZONE)}
         is_daemon = demand.replicas is None  # It runs on the nodes that there are, such as those with Windows, or on none.
         fitting = [
             pool

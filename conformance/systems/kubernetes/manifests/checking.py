@@ -13,10 +13,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendered
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
-from kubeproof.conformance.systems.kubernetes.manifests.checks import READABLE, checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -59,7 +58,7 @@ def results_of(
     problem = Problem(
         inputs.objects,
         inputs.old,
-        checked_invariants(invariants),
+        tuple(each.resolved(READABLE) for each in invariants),
         single_replicas=settings.single_replicas,
         scores=settings.scores,
         seed=settings.seed,

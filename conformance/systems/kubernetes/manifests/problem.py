@@ -2,25 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 Scores = Literal["even", "any"]
-
-
-@dataclass(frozen=True, slots=True)
-class Invariant:
-    """A property of the user. `eventually` is judged in the states at rest, `always` in all states of an event."""
-
-    name: str
-    when: Literal["always", "eventually"]
-    holds: Callable[[Callable[[str], Sequence[Json]]], bool]
-    """Is called with a function that lists the objects of a resource, such as `pods`."""
-    text: str = ""
-    """The expression. If it is given and does not speak of nodes, equal nodes need not be told apart."""
+READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
+"""Other kinds, such as EndpointSlices, are not derived in a state: an invariant would find none, and hold in vain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +24,7 @@ class Problem:
     old: tuple[Json, ...] | None = None
     """The version that is deployed. If it is given, it is what gets installed, and a rollout applies `objects`."""
     invariants: tuple[Invariant, ...] = ()
+    """They are resolved among the READABLE kinds."""
     single_replicas: bool = False
     """Whether a workload with one replica and no budget has to be available, too."""
     scores: Scores = "even"

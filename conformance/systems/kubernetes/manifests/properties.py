@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
@@ -77,6 +78,7 @@ class Judge:
         self._world, self._reconciling, self._group = world, reconciling, world.group
         self._ready, self._broken = Memo(self._ready_on), Memo(self._broken_promises)
         self._invariants = world.inventory.problem.invariants
+        self._always = [each for each in self._invariants if not each.is_eventual]
 
     def begin(self, state: State, stage: Stage) -> State:
         """The state in which a stage begins, after the one before it has come to rest."""
@@ -102,7 +104,7 @@ class Judge:
     def always(self, state: State) -> Sequence[Violation]:
         """The violations in any state of an event."""
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
-        return [*broken, *self._of_invariants(state, ("always",))] if self._invariants else broken
+        return [*broken, *self._of_invariants(state, self._always)] if self._always else broken
 
     def at_rest(self, state: State, stage: Stage) -> Iterator[Violation]:
         """The violations in a state in which nothing happens any more."""
@@ -121,7 +123,7 @@ class Judge:
                 "spread_kept": self._skewed(state, ref, own, pods),
             }
             yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
-        yield from self._of_invariants(state, ("eventually",) if stage.events else ("always", "eventually"))
+        yield from self._of_invariants(state, [each for each in self._invariants if each.is_eventual or not stage.events])
 
     def _ready_on(self, number: int) -> int:
         phase, pods, _ = self._world.hosts.all[number]
@@ -151,12 +153,11 @@ class Judge:
                 )
         return broken
 
-    def _of_invariants(self, state: State, when: Sequence[str]) -> Iterator[Violation]:
-        for each in self._invariants:
-            if each.when in when:
-                self._world.effort.spend(30)
-                if not each.holds(lambda resource: objects_of(self._world, self._reconciling, state, resource)):
-                    yield Violation(each.name, None, (), f"the invariant {each.name} is false")
+    def _of_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
+        for each in invariants:
+            self._world.effort.spend(30)
+            if not each.holds(lambda kind: objects_of(self._world, self._reconciling, state, kind.plural)):
+                yield Violation(each.name, None, (), f"the invariant {each.name} is false")
 
     def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
         world, ref = self._world, self._group.workloads[number].ref

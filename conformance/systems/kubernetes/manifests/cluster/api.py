@@ -188,6 +188,15 @@ def view_of(objects: Iterable[Json]) -> View:
     return view
 
 
+def resume(step: Generator[Any, Any, Any], response: Response | None) -> Request | None:
+    """Give a step of a controller its response, and return its next request, or None at its end."""
+    try:
+        request: Request = step.send(response)
+    except StopIteration:
+        return None
+    return request
+
+
 def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
     """The body of the write with which a step of a controller ends. The server answers the reads before it."""
     request = next(step)

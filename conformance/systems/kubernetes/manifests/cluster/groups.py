@@ -6,6 +6,7 @@ The capacity of nodes joins no workloads here. Whether it may get short is found
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from functools import cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -55,7 +56,7 @@ class Relations:
             for each in inventory.budgets
         ]
         self._links = [*[some for _, some in (*self._services, *self._budgets)], *self._by_selectors(), *self._by_sharing()]
-        self._limited: dict[tuple[Stage, ...], frozenset[str]] = {}
+        self.limited = cache(self._limited)
 
     def groups(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
         """The smallest sets of workloads that are independent of each other, in the order of the input."""
@@ -78,12 +79,10 @@ class Relations:
         budgets = tuple([each for each, selected in self._budgets if not own.isdisjoint(selected)])
         return Group(tuple(workloads), services, budgets, self.limited(stages) & {each.ref.namespace for each in own})
 
-    def limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
+    def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
-        if stages not in self._limited:
-            api, namespaces = self._inventory.api, self._inventory.api.quotas.keys() & self._by_namespace.keys()
-            self._limited[stages] = frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
-        return self._limited[stages]
+        api, namespaces = self._inventory.api, self._inventory.api.quotas.keys() & self._by_namespace.keys()
+        return frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
 
     def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[Json]:
         # A pod on a node that is drained or lost uses quota while its replacement is created.

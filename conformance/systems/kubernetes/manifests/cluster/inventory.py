@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from functools import cached_property
 
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, ROLLING, Workload, template_of
@@ -29,7 +30,7 @@ class Inventory:
         self.problem = problem
         new = {ref_of(each): each for each in problem.objects if is_built_in(each)}
         old = new if problem.old is None else {ref_of(each): each for each in problem.old if is_built_in(each)}
-        self.is_dump = any(_controller(each) for ref, each in old.items() if ref.kind == "Pod")
+        self.is_dump = any(controller_of(each) for ref, each in old.items() if ref.kind == "Pod")
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [each for ref, each in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
@@ -71,7 +72,8 @@ class Inventory:
         for ref, pod in old.items():
             if ref.kind == "Pod" and not has_ended(pod) and (owner := _owner(pod, given)) in owners:
                 pods.setdefault(owner, []).append(pod)
-        limits = {_target(each): (each["spec"].get("minReplicas", 1), each["spec"]["maxReplicas"]) for each in self._autoscalers}
+        autoscalers = self.of_kind("HorizontalPodAutoscaler")
+        limits = {_target(each): (each["spec"].get("minReplicas", 1), each["spec"]["maxReplicas"]) for each in autoscalers}
         for ref, value in given.items():
             if ref in owners:
                 installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
@@ -80,13 +82,9 @@ class Inventory:
                     updated = self._updated(installed, new[ref], limits.get(ref))
                 yield Workload(ref, installed, updated, new is old, tuple(pods.get(ref, ())), limits.get(ref))
             elif ref.kind == "Pod" and not has_ended(value) and _owner(value, given) not in owners:
-                has_started = bool(_controller(value)) or value.get("status", {}).get("phase") == "Running"
+                has_started = bool(controller_of(value)) or value.get("status", {}).get("phase") == "Running"
                 pod = value if has_started else self.api.defaulted(value)
-                yield Workload(ref, pod, pod, pods=(value,) if has_started else (), is_load=bool(_controller(value)))
-
-    @property
-    def _autoscalers(self) -> list[Json]:
-        return self.of_kind("HorizontalPodAutoscaler")
+                yield Workload(ref, pod, pod, pods=(value,) if has_started else (), is_load=bool(controller_of(value)))
 
     def _defaulted(self, value: Json, limits: tuple[int, int] | None) -> Json:
         if limits and "replicas" not in value["spec"]:
@@ -125,25 +123,20 @@ def _selects_pods(service: Json) -> bool:
     return bool(service["spec"].get("selector")) and service["spec"].get("type") != "ExternalName"
 
 
-def _controller(value: Json) -> Ref | None:
-    owners = [each for each in value["metadata"].get("ownerReferences") or () if each.get("controller")]
-    return Ref(owners[0]["kind"], value["metadata"]["namespace"], owners[0]["name"]) if owners else None
-
-
 def _is_modelled(value: Json) -> bool:
     """Whether its controller is run: not for the ReplicaSet of another object, nor for a Job that has begun."""
     if value["kind"] == "Job":
         return not (value.get("status") or {}).get("startTime")
-    return value["kind"] != "ReplicaSet" or _controller(value) is None
+    return value["kind"] != "ReplicaSet" or controller_of(value) is None
 
 
 def _owner(pod: Json, given: dict[Ref, Json]) -> Ref | None:
     """The workload of a pod. The name of a ReplicaSet shows its Deployment, also if a dump lacks ReplicaSets."""
-    owner = _controller(pod)
+    owner = controller_of(pod)
     if owner is None or owner.kind != "ReplicaSet":
         return owner
     if owner in given:
-        return _controller(given[owner]) or owner
+        return controller_of(given[owner]) or owner
     suffix = f"-{(pod['metadata'].get('labels') or {}).get(HASH)}"
     return Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix)) if owner.name.endswith(suffix) else owner
 

@@ -9,12 +9,11 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, resume
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
-from kubeproof.impl.client.controller import Work
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.volume_claims import create_claims
@@ -87,7 +86,7 @@ class Storage:
         namespace, start = value["metadata"]["namespace"], (value["spec"].get("ordinals") or {}).get("start", 0)
         for ordinal in range(start, start + replicas) if value["spec"].get("volumeClaimTemplates") else ():
             step, response = create_claims(View(), value, ordinal), None
-            while request := _next(step, response):
+            while request := resume(step, response):
                 body, response = json.loads(request.body), Response(201, {})
                 if Key(namespace, body["metadata"]["name"]) not in self.numbers:
                     present = [each.object for each in self.claims if not each.rejection and "status" in each.object]
@@ -179,10 +178,3 @@ def _volume(api: Api, given: Json) -> Json:
     if given.get("status", {}).get("phase") in ("Released", "Failed"):
         return volume | {"status": {"phase": "Released"}}
     return taken(volume, {"metadata": reference})
-
-
-def _next(step: Work, response: Response | None) -> Request | None:
-    try:
-        return next(step) if response is None else step.send(response)
-    except StopIteration:
-        return None

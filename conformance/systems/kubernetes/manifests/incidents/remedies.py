@@ -9,14 +9,14 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver import quantities
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.patches.merge import merged
 
-HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 BUDGET = "PodDisruptionBudget"
-REQUIRED, PREFERRED = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 WORKLOADS_MAX = 3
 """Changes are tried for this many of the workloads that a violation concerns."""
 _QUOTA = re.compile(r"exceeded quota: (\S+), requested: (\S+), used: (\S+), limited")
@@ -60,7 +60,7 @@ class _Case:
     def lost_pods(self) -> Iterator[Remedy]:
         """Yield remedies for too few ready pods, by what has taken them away."""
         failed = {write.target.kind for write in self.writes if write.verb == "fail"}
-        key = ZONE if "Zone" in failed else HOST if "Node" in failed else None
+        key = ZONE if "Zone" in failed else HOSTNAME if "Node" in failed else None
         for ref in self.workloads:
             if self._spec(ref).get("replicas") == 1:
                 yield from self._more_replicas(ref)
@@ -93,7 +93,7 @@ class _Case:
                 yield from self._rollout_without_surge(ref)
             if node := self._pod(ref).get("nodeName"):
                 what = f"replace nodeName of {named(ref)} by a nodeSelector, so that the scheduler places its pods"
-                yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOST: node}})
+                yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOSTNAME: node}})
                 what, drawback = f"remove nodeName from {named(ref)}", "its pods may run on any node"
                 yield self._pod_patch(ref, what, {"nodeName": None}, drawback)
             if "anti-affinity" in messages or "free ports" in messages or "Insufficient" in messages:
@@ -278,7 +278,7 @@ class _Case:
         copies: dict[Ref, Json] = {}
         for _ in range(number):
             name = self._unused("node", [each.name for each in (*nodes, *copies)])
-            metadata = {"name": name, "labels": model["metadata"].get("labels", {}) | labels | {HOST: name}}
+            metadata = {"name": name, "labels": model["metadata"].get("labels", {}) | labels | {HOSTNAME: name}}
             copies[Ref("Node", "", name)] = model | {"metadata": metadata}
         return copies
 

@@ -128,7 +128,7 @@ class _Reporter:
         """Return where the workloads, and the guarantee that they break, are written."""
         origins = [(ref, self.inputs.origins[ref]) for ref in _concerned(violation) if ref in self.inputs.origins]
         places = [Place(named(ref), origin.file, origin.line, origin.source) for ref, origin in origins]
-        own = [runs.written(each) for each in self.problem.invariants if each.name == violation.property]
+        own = [each for each in self.problem.invariants if each.name == violation.property]
         return places + [Place(f"invariant {each.name}", each.file, each.line) for each in own]
 
     def _where(self, ref: Ref) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Literal, NamedTuple, TypeVar
 
 import msgspec
 from msgspec import Struct
@@ -19,12 +19,11 @@ from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.checks import checked_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem, Scores
+from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
@@ -88,7 +87,9 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         counterexample.group,
         problem.single_replicas,
         problem.scores,
-        tuple(_Invariant(each.name, each.when, written(each).expression) for each in problem.invariants),
+        tuple(
+            _Invariant(each.name, "eventually" if each.is_eventual else "always", each.expression) for each in problem.invariants
+        ),
         tuple(places),
     )
     objects = [
@@ -98,12 +99,6 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
     ]
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, [*objects, *_events(counterexample)])
-
-
-def written(invariant: Any) -> Invariant:
-    """Return an invariant of a problem as the user has written it."""
-    found: Invariant = invariant.holds.invariant
-    return found
 
 
 def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
@@ -146,8 +141,8 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
 
 def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
     invariants = [Invariant(each.name, each.expression, each.when == "eventually", "options") for each in options.invariants]
-    checked = checked_invariants(invariants)
-    return Problem(tuple(objects), tuple(old) or None, checked, options.single_replicas, options.scores)
+    resolved = tuple(each.resolved(READABLE) for each in invariants)
+    return Problem(tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores)
 
 
 def _events(counterexample: Counterexample) -> Iterator[Event]:

@@ -10,7 +10,7 @@ import json
 from collections.abc import Generator, Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, resume, view_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import Version
@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import NOW, Counts, Memo
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import ANY_NODE, Templates, for_node
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, collection_of
 from kubeproof.impl.client.times import timestamp
@@ -199,7 +199,7 @@ class Controllers:
         values, status = [*values], values[position]["status"]
         operations: list[Operation] = []
         response = None
-        while request := _sent(step, response):
+        while request := resume(step, response):
             resource, namespace = collection_of(request.path)
             name = request.path.removesuffix("/status").removeprefix(f"{resource.path(namespace)}/")
             body = json.loads(request.body or "{}")
@@ -253,14 +253,6 @@ class Controllers:
         for each in options[:count]:
             operations.remove(each)
         return Tie(tuple(options), count)
-
-
-def _sent(step: Generator[Any, Any, Any], response: Response | None) -> Request | None:
-    try:
-        request: Request = step.send(response)
-    except StopIteration:
-        return None
-    return request
 
 
 def _kept(value: Json) -> tuple[object, ...]:

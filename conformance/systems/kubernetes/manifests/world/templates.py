@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import cache
 from hashlib import sha256
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
@@ -82,7 +83,7 @@ class Templates:
         self._numbers: dict[tuple[int, str], int] = {}
         self._stuck: dict[tuple[int, int], int] = {}
         self._sources: dict[str, tuple[Json, int]] = {}
-        self._objects: dict[tuple[int, str, int], Json] = {}
+        self.object = cache(self._object)
 
     def of(self, pod: int) -> Template:
         """The template of a pod."""
@@ -135,14 +136,8 @@ class Templates:
             self._stuck[pod, phase] = self._add(replace(self.of(pod), final=phase)) | phase
         return self._stuck[pod, phase]
 
-    def object(self, pod: int, node: str, index: int) -> Json:
-        """A pod as controllers and the scheduler see it. `index` tells it from equal ones."""
-        key = pod, node, index
-        if key not in self._objects:
-            self._objects[key] = self._object(pod, node, index)
-        return self._objects[key]
-
     def _object(self, pod: int, node: str, index: int) -> Json:
+        """A pod as controllers and the scheduler see it. `index` tells it from equal ones."""
         template, phase = self.of(pod), pod & PHASE
         name = template.name or f"{pod}/{node}/{index}"
         metadata = template.pod["metadata"] | {"name": name, "uid": name, "resourceVersion": "1", "creationTimestamp": LONG_AGO}

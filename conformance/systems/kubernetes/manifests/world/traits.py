@@ -70,7 +70,7 @@ class Traits:
 
     def words(self, *, is_hard_only: bool) -> set[str] | None:
         """The keys and values by which the group may tell nodes apart, or None if it may do so by anything."""
-        if any(not each.text or ABOUT_PLACES.search(each.text) for each in self._invariants):
+        if any(ABOUT_PLACES.search(each.expression) for each in self._invariants):
             return None
         rules: list[object] = [[*_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
         rules += [pod.node_name for pod in self._pods if self._names_nodes]

@@ -10,11 +10,12 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import Examiner, explore
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Invariant, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -188,11 +189,12 @@ def test_a_new_selector_applies_before_the_new_pods_are_ready() -> None:
 
 
 def test_invariants_hold_always_or_at_rest() -> None:
-    invariants = (
-        Invariant("few", "always", lambda objects: len(objects("pods")) <= 2),
-        Invariant("few_at_rest", "eventually", lambda objects: len(objects("pods")) <= 2),
-        Invariant("ready", "always", lambda objects: objects("deployments")[0]["status"]["availableReplicas"] >= 2),
+    given = (
+        Invariant("few", 'objects("pods").size() <= 2'),
+        Invariant("few_at_rest", 'objects("pods").size() <= 2', is_eventual=True),
+        Invariant("ready", 'objects("deployments")[0].status.availableReplicas >= 2'),
     )
+    invariants = tuple(each.resolved(READABLE) for each in given)
     found = outcome(Problem((*b.nodes(2), b.workload("web", 2)), invariants=invariants), "rollout").properties
     assert [found[each.name] for each in invariants] == ["violated", "holds", "holds"]
 

@@ -10,10 +10,11 @@ import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import HOST, ZONE, Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 pytestmark = pytest.mark.fast
@@ -177,7 +178,7 @@ def test_unknown_fields_may_be_ignored(read):
 def test_a_whole_cluster_lacks_what_it_does_not_have(read):
     inputs = read(NODE + WEB + "      priorityClassName: high\n")
     assert (inputs.assumptions, of(inputs, "PriorityClass")) == ((), [])
-    assert of(inputs, "Node")[0]["metadata"]["labels"][HOST] == "n1"
+    assert of(inputs, "Node")[0]["metadata"]["labels"][HOSTNAME] == "n1"
 
 
 def test_the_output_of_helm(read):
@@ -214,8 +215,8 @@ LARGE = "        resources: {limits: {cpu: 3}}\n"
     [
         (WEB, Nodes(), [2, 2, 2]),
         (WEB.replace("2", "20"), Nodes(), [2, 2, 2]),
-        (WEB.replace("2", "5") + APART % HOST, Nodes(), [3, 3, 3]),
-        (WEB.replace("2", "5") + APART % HOST, Nodes(zones=1), [6]),
+        (WEB.replace("2", "5") + APART % HOSTNAME, Nodes(), [3, 3, 3]),
+        (WEB.replace("2", "5") + APART % HOSTNAME, Nodes(zones=1), [6]),
         (WEB.replace("2", "5") + LARGE, Nodes(zones=1, size="cpu=7"), [4]),
         (WEB, Nodes(4), [2, 1, 1]),
         (WEB, Nodes(2), [1, 1]),
