@@ -35,7 +35,6 @@ from kubeproof.impl.control_plane.messages import (
 )
 from kubeproof.impl.etcd.errors import ErrTimeout
 from kubeproof.impl.store import StoreError
-from kubeproof.impl.store.records import Event
 from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest
 
 ALL = b"\0"
@@ -68,8 +67,8 @@ class Observer(Protocol):
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """A request was answered."""
 
-    def changed(self, server: str, events: Sequence[Event]) -> None:
-        """A server has seen changes of the store."""
+    def proposed(self, call: Call, transaction: TxnRequest) -> None:
+        """A server has sent a transaction to etcd for a request."""
 
 
 class Unobserved:
@@ -77,7 +76,7 @@ class Unobserved:
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None: ...
 
-    def changed(self, server: str, events: Sequence[Event]) -> None: ...
+    def proposed(self, call: Call, transaction: TxnRequest) -> None: ...
 
 
 class ApiServerProcess(Process):
@@ -114,7 +113,7 @@ class ApiServerProcess(Process):
     def begin(self) -> None:
         """Read the store."""
         self._numbers = count()
-        self._operations: dict[int, tuple[Operation[Any], Then]] = {}
+        self._operations: dict[int, tuple[Operation[Any], Then, Call | None]] = {}
         self._watches: dict[tuple[str, int], Watch] = {}
         self._noted: dict[tuple[str, int], None] = {}
         self._late: list[tuple[int, Callable[[], object]]] = []
@@ -203,8 +202,8 @@ class ApiServerProcess(Process):
             operations, self._operations = self._operations, {}
             if self.api:
                 self.after(RETRY_S, self._follow_again, self.api)
-            for operation, then in operations.values():
-                self._go_on(operation, then, ErrTimeout())
+            for found in operations.values():
+                self._go_on(*found, ErrTimeout())
         for key in [key for key in self._watches if key[0] == peer]:
             self._watches.pop(key).close()
 
@@ -222,7 +221,6 @@ class ApiServerProcess(Process):
                 self._load()
                 return
             if response.events:
-                self._observer.changed(self.name, response.events)
                 self._version = max(self._version, response.events[-1].kv.mod_revision)
                 self.api.caches.observe(response.events, self._version)
         self._flush()
@@ -250,7 +248,7 @@ class ApiServerProcess(Process):
             error = ApiError(429, "TooManyRequests", "storage is (re)initializing", retry_after=1)
             self._respond(None, call, begun, False, Response(error.code, error.status()))
             return
-        self._do(_answer(self.api, call.request, self._context), partial(self._respond, self.api, call, begun, waits))
+        self._do(_answer(self.api, call.request, self._context), partial(self._respond, self.api, call, begun, waits), call)
 
     def _respond(self, api: ApiServer | None, call: Call, begun: float, waits: bool, result: Response | Exception) -> None:
         if isinstance(result, Exception):
@@ -301,10 +299,10 @@ class ApiServerProcess(Process):
 
     # ---- operations on the store
 
-    def _do(self, operation: Operation[Any], then: Then) -> None:
-        self._go_on(operation, then, None)
+    def _do(self, operation: Operation[Any], then: Then, call: Call | None = None) -> None:
+        self._go_on(operation, then, call, None)
 
-    def _go_on(self, operation: Operation[Any], then: Then, answer: Any) -> None:
+    def _go_on(self, operation: Operation[Any], then: Then, call: Call | None, answer: Any) -> None:
         """Take an operation to its next request to etcd, or to its end."""
         try:
             request = operation.throw(answer) if isinstance(answer, StoreError) else operation.send(answer)
@@ -314,7 +312,9 @@ class ApiServerProcess(Process):
             then(error)
         else:
             number = next(self._numbers)
-            self._operations[number] = operation, then
+            self._operations[number] = operation, then, call
+            if call and isinstance(request, TxnRequest):
+                self._observer.proposed(call, request)
             self.send(self._stores[self._store], StoreCall(self.name, number, request))
             self.after(STORE_TIMEOUT_S, self._time_out, number)
 

@@ -141,6 +141,6 @@ class Connection:
             self._answer(*awaited, NO_ANSWER)
 
     def _answer(self, request: Request, then: Callable[[Response], object], response: Response) -> None:
-        if response.code >= UNKNOWN_CODE and request.method == "POST":
-            self._process.connections.unanswered_ms = self._process.machine.world.now_ms
+        if response.code >= UNKNOWN_CODE and request.method != "GET":
+            self._process.connections.unanswered(request)
         then(response)

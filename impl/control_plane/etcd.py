@@ -15,6 +15,7 @@ from kubeproof.impl.etcd.state import Disk
 from kubeproof.impl.raft.types import Message, MessageType, Snapshot
 from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.store import StorePanic
+from kubeproof.impl.store.mvcc import Store
 
 MOMENT_S = 0.002
 RESTART_MS = 5000
@@ -49,6 +50,8 @@ class EtcdProcess(Process):
         self.member: Member | None = None
         self.panics: list[str] = []
         """Why it has ended by itself."""
+        self.applied: Callable[[Store], object] = lambda _: None
+        """Called with its store after it has worked, before any client can learn the results."""
         self._members = members
         self._stream = machine.world.stream(self.name)
         self._starts = 0
@@ -217,6 +220,7 @@ class EtcdProcess(Process):
 
     def _hand_over(self, member: Member) -> None:
         """Send messages, answers, and the events of watches."""
+        self.applied(member.server.kv.store)
         for message in member.take_messages():
             if self.lateness and _may_be_late(message) and self.lateness.chance(LATE):
                 late_ms = self.lateness.between(*LATE_MS)

@@ -377,8 +377,6 @@ class Faults:
         component, connection, collection = found
         late_s = stream.between(*lasts_s)
         connection.late_until[collection] = component.machine.now + late_s
-        connections = self._cluster.connections
-        connections.late_until_ms = max(connections.late_until_ms, self._cluster.world.now_ms + 1000 * late_s)
         return Fault(f"{collection} at {component.name}", lambda: connection.late_until.pop(collection, None))
 
     def _end_after_write(self, stream: Stream) -> Fault:

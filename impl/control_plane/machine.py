@@ -6,6 +6,7 @@ from collections.abc import Callable
 from math import ceil
 from typing import Any
 
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
 
@@ -61,10 +62,8 @@ class Connections:
         self.network, self._world = network, world
         self.processes: dict[str, Process] = {}
         self._broken: set[frozenset[str]] = set()
-        self.unanswered_ms = 0
-        """When a client has last learned that the outcome of a creation is unknown."""
-        self.late_until_ms = 0
-        """Until when some component sees changes late."""
+        self.unanswered: Callable[[Request], object] = lambda _: None
+        """Called with each write whose client learns that its outcome is unknown."""
 
     def on(self, machine: Machine) -> list[Process]:
         """The processes of a machine."""

@@ -23,10 +23,11 @@ if TYPE_CHECKING:
 
 
 class Flags(NamedTuple):
-    """The flags of the controller managers that rules read. The grace period is the default since Kubernetes 1.32."""
+    """The flags of the components that rules read. The grace period is the default since Kubernetes 1.32."""
 
     node_monitor_grace_period: float = 50
     cluster_cidr: str = "10.0.0.0/16"
+    scheduler_names: tuple[str, ...] = ("default-scheduler",)
 
 
 @dataclass(slots=True)
@@ -65,6 +66,12 @@ class History:
             self._note_taints(write)
         self.count += 1
         self._versions.append(self.store.add(self.count, write))
+
+    def note_failure(self, request: object) -> None:
+        """Note that the sender of a request got no success, although its writes have taken effect."""
+        for version in self._versions:
+            if version.write.request is request:
+                version.write = version.write._replace(is_acknowledged=False)
 
     def _note_taints(self, write: Write) -> None:
         node = name(write.value)

@@ -47,6 +47,7 @@ COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
 """Each deletion may add and remove these, by its propagation policy."""
 on_request = partial(on, needs=SCRIPT, source=CONCEPTS)
 """Declares a rule that reads the bodies of requests, in the forms that scripts send."""
+COUNTED = {"pods", "configmaps", "count/secrets", "requests.cpu", "requests.memory"}
 
 
 def _is_about(write: Write) -> bool:
@@ -208,7 +209,7 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
 
 def _usage(resource: str, kind: str, values: list[Object]) -> int:
     """Return how much some objects of a kind use of a resource of a quota."""
-    if resource == kind:
+    if resource.removeprefix("count/") == kind:
         return len(values) * ONE
     part, _, its_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
     if kind != "pods" or part not in ("requests", "limits"):
@@ -236,12 +237,13 @@ def quotas_are_kept(write: Write, history: History) -> Finding:
     return True if quotas else None
 
 
-@converged("resourcequotas", "pods", "configmaps", source=QUOTAS)
+@converged("resourcequotas", "pods", "configmaps", "secrets", source=QUOTAS)
 def quotas_show_the_usage(history: History) -> Finding:
-    """The status of a ResourceQuota without scopes has what pods and ConfigMaps use. Otherwise it admits too many or too few."""
+    """The status of a ResourceQuota without scopes has what pods, ConfigMaps and Secrets use. Otherwise it admits too many
+    or too few."""
     for quota in _unscoped(history.objects.all("resourcequotas")):
-        for resource in {"pods", "configmaps", "requests.cpu", "requests.memory"}.intersection(at(quota, "spec", "hard") or ()):
-            kind = "configmaps" if resource == "configmaps" else "pods"
+        for resource in COUNTED.intersection(at(quota, "spec", "hard") or ()):
+            kind = "pods" if resource.startswith("requests.") else resource.removeprefix("count/")
             values = [value for value in history.objects.all(kind, namespace(quota)) if not has_ended(value)]
             # A pod that is being deleted ceases to count some time after its grace period.
             least, most = _usage(resource, kind, [*filter(is_active, values)]), _usage(resource, kind, values)

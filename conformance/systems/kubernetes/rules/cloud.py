@@ -25,7 +25,17 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.nodes import NODES, OUT_OF_SERVICE, taint_keys
-from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, FLAGS, SCRIPT, Finding, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    CLOUD,
+    FLAGS,
+    REFERENCE,
+    SCRIPT,
+    Finding,
+    Violation,
+    converged,
+    expect,
+    on,
+)
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 UNINITIALIZED, SHUTDOWN = "node.cloudprovider.kubernetes.io/uninitialized", "node.cloudprovider.kubernetes.io/shutdown"
@@ -112,14 +122,22 @@ def routes_lead_to_their_nodes(history: History) -> Finding:
 
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=CLOUD, source=INSTANCES)
 def nodes_with_instances_stay(write: Write, history: History) -> Finding:
-    """The cloud's controller deletes only a node that is initialized, is not ready, and has no instance. Otherwise the pods
-    of a running machine are collected."""
-    versions = history.versions("nodes", uid(write.value))
-    if all(has(node, "Ready") or UNINITIALIZED in taint_keys(node) for node in versions):
-        return Violation("an initialized node that is not ready", "one that is ready or new")
-    its_id = at(write.value, "spec", "providerID")
-    is_lost = any(its_id not in [found.provider_id for found in instances] for instances in _recent(history, "instances"))
+    """The cloud's controller deletes only a node that is not ready, and has no instance. Otherwise the pods of a running
+    machine are collected."""
+    if all(has(node, "Ready") for node in history.versions("nodes", uid(write.value))):
+        return Violation("a node that is not ready", "Ready")
+    its_id = at(write.value, "spec", "providerID") or name(write.value)
+    states = _recent(history, "instances")
+    if UNINITIALIZED in taint_keys(write.old):
+        states = states[:1]  # It is new, so a read from before its instance was created is no reason.
+    is_lost = any(all(its_id not in (found.provider_id, found.name) for found in instances) for instances in states)
     return expect(is_lost, "a node without an instance", f"the instance {its_id}")
+
+
+@on("nodes", by=CLOUD_NODES, when=DELETES, needs=REFERENCE, source=INSTANCES)
+def uninitialized_nodes_stay(write: Write, _history: History) -> Finding:
+    """The cloud's controller deletes no node whose instance it has not found yet. Otherwise a new machine never joins."""
+    return expect(UNINITIALIZED not in taint_keys(write.old), "an initialized node", f"the taint {UNINITIALIZED}")
 
 
 @on("nodes", by=CLOUD_NODES, when=UPDATES, needs=CLOUD, source=INSTANCES)

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, KUBELET, SCHEDULER, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, KUBELET, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     FLAGS,
     REFERENCE,
@@ -272,6 +272,13 @@ def deleted_nodes_may_return(write: Write, history: History) -> Finding:
             waited_s = history.now - other.time
             return expect(waited_s >= QUARANTINE_S, f"{QUARANTINE_S} s since the deletion of its node", f"{waited_s:.0f} s")
     return None
+
+
+@on("pods", by=SCHEDULER, when=BINDS, reads="nodes", source="concepts/scheduling-eviction/kube-scheduler/")
+def gone_nodes_get_no_pods(write: Write, history: History) -> Finding:
+    """A pod is bound only to a node that the scheduler may have cached. Otherwise it never starts."""
+    exists = any(state.get("nodes", node_of(write.new)) for state in history.recent("nodes"))
+    return expect(exists, "a node that exists", f"the deleted {node_of(write.new)}")
 
 
 def _assigns_range(write: Write) -> bool:

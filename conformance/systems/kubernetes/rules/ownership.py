@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
     claims,
+    condition,
     controller,
     finalizers,
     is_deleted,
@@ -22,7 +23,16 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, WRITE, Finding, Violation, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    REFERENCE,
+    SCRIPT,
+    WRITE,
+    Finding,
+    Violation,
+    converged,
+    expect,
+    on,
+)
 
 COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
 FINALIZING = (
@@ -180,6 +190,16 @@ def namespaces_end_empty(write: Write, history: History) -> Finding:
     # Events expire without a request.
     left = [value for value in history.objects.within(name(write.value)) if value.get("kind") != "Event"]
     return expect(not left, "no objects in it", _name_all(left))
+
+
+@on("namespaces", by=NAMESPACES, when=UPDATES, reads="pods", needs=REFERENCE, source=EMPTYING)
+def remaining_objects_shown(write: Write, history: History) -> Finding:
+    """A namespace is reported as empty only if it has no pods, although Kubernetes may do so (k/k#138208). Otherwise its
+    conditions hide what it waits for."""
+    if condition(write.new, "NamespaceContentRemaining").get("status") != "False":
+        return None
+    pods = [*filter(is_deleted, history.objects.all("pods", name(write.value)))]
+    return expect(not pods, "no pods in a namespace that is reported as empty", _name_all(pods))
 
 
 @on(WRITE, by=FINALIZING, when=(UPDATES, REMOVES), source=FINALIZERS)

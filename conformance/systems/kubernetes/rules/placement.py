@@ -78,8 +78,9 @@ def _placed(pods: Iterable[Object], besides: Object) -> list[Object]:
     return [pod for pod in pods if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
 
 
-def _is_ours(pod: Object) -> bool:
-    return pod["spec"].get("schedulerName", "default-scheduler") == "default-scheduler" and not pod["spec"].get("schedulingGates")
+def _is_ours(pod: Object, history: History) -> bool:
+    is_named = pod["spec"].get("schedulerName", "default-scheduler") in history.flags.scheduler_names
+    return is_named and not pod["spec"].get("schedulingGates")
 
 
 Filter = Callable[[Object, Object, Cache], Finding]
@@ -94,7 +95,7 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
         @wraps(check, assigned=("__name__", "__doc__"))
         def holds(write: Write, history: History) -> Finding:
             pod, present = write.value, Cache(history.objects, history.objects)
-            if not _is_ours(pod):
+            if not _is_ours(pod, history):
                 return None
             if node := present.find_node(pod):
                 finding = check(pod, node, present)
@@ -107,7 +108,7 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
             cache = _bound_cache(pod, history, is_mutual=is_mutual)
             for state in history.recent("nodes", "namespaces", *reads):
                 node = state.get("nodes", node_of(pod), "")
-                for version in filter(_is_ours, history.versions("pods", uid(pod))):
+                for version in filter(partial(_is_ours, history=history), history.versions("pods", uid(pod))):
                     if node and not isinstance(check(version, node, cache._replace(objects=state)), Violation):
                         return True
             return finding
@@ -133,7 +134,7 @@ def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
     for write in history.recent_writes("pods"):
         old, new = write.old, write.value
         versions += [old or new, new]
-        if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_ours(new):
+        if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_ours(new, history):
             # A later decision may commit first. If its pod has the same constraints, it has kept them for both.
             differs = any(new["spec"].get(key) != pod["spec"].get(key) for key in ("affinity", "topologySpreadConstraints"))
             is_unknown = differs and history.skew_s > 0 and not is_mutual
@@ -143,7 +144,7 @@ def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
             unknown.append(new)
     bound = {uid(version) for version in versions if node_of(version)}
     candidates = [*history.objects.all("pods"), *versions] if history.skew_s and not is_mutual else []
-    pending = [other for other in candidates if not node_of(other) and uid(other) not in bound and _is_ours(other)]
+    pending = [other for other in candidates if not node_of(other) and uid(other) not in bound and _is_ours(other, history)]
     return Cache(history.objects, history.objects.without("pods", unknown), _placed(versions, pod), pending)
 
 
@@ -428,12 +429,13 @@ def _may_preempt(pod: Object, victim: Object) -> bool:
 
 
 @on_binding(source="tasks/extend-kubernetes/configure-multiple-schedulers/")
-def only_own_pods_are_bound(write: Write, _history: History) -> Finding:
-    """The scheduler binds only pods that name default-scheduler, and have no scheduling gate.
+def only_own_pods_are_bound(write: Write, history: History) -> Finding:
+    """The scheduler binds only pods that name one of its profiles, and have no scheduling gate.
     Otherwise it overrules the scheduler or the controller that is responsible for them."""
     spec = write.value["spec"]
     got = f"the gates {spec['schedulingGates']}" if spec.get("schedulingGates") else f"one of {spec.get('schedulerName')}"
-    return expect(_is_ours(write.value), "a pod of default-scheduler without scheduling gates", got)
+    names = " or ".join(history.flags.scheduler_names)
+    return expect(_is_ours(write.value, history), f"a pod of {names} without scheduling gates", got)
 
 
 @on_binding(reads="nodes", needs=SCRIPT, source=f"{PRIORITY}#user-exposed-information")
@@ -455,7 +457,7 @@ def pods_that_fit_are_bound(history: History) -> Finding:
     """No pod is pending while a node passes all filters for it. Otherwise it waits although the cluster has capacity."""
     objects = history.objects
     for pod in _pending(objects.all("pods")):
-        if _is_ours(pod) and not pod["spec"].get("resourceClaims"):
+        if _is_ours(pod, history) and not pod["spec"].get("resourceClaims"):
             for node in objects.all("nodes"):
                 if find_violation(pod, node, objects) is None:
                     return Violation(f"a node such as {name(node)}", "none", pod)

@@ -24,7 +24,17 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    REFERENCE,
+    SCRIPT,
+    Finding,
+    Violation,
+    any_of,
+    converged,
+    each_of,
+    expect,
+    on,
+)
 
 SETS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
 DEPLOYER = "deployment-controller"
@@ -90,6 +100,16 @@ def only_surplus_is_deleted(write: Write, history: History) -> Finding:
         return True
     staying = len({*map(uid, staying_pods(write, history))})
     return expect(staying >= least, f"at least {least} active pods", staying, versions[-1])
+
+
+@on_replicas(when=DELETES, needs=REFERENCE, source=SET_PAGE + "#isolating-pods-from-a-replicaset")
+def released_pods_stay(write: Write, history: History) -> Finding:
+    """A ReplicaSet deletes no pod that a user has relabelled, although Kubernetes may (k/k#138818). Otherwise a pod that was
+    isolated for debugging is lost."""
+    selector = at(history.objects.with_uid("replicasets", controller(write.old)), "spec", "selector")
+    if controller(write.old) and selector is None:
+        return None
+    return expect(selects(selector, labels(write.old)), "a pod that it controls and selects", f"the labels {labels(write.old)}")
 
 
 @on_replicas(when=UPDATES, source=SET_PAGE + "#non-template-pod-acquisitions")

@@ -1,16 +1,8 @@
 """Simulated control planes: users and faults, then a calm in which everything has to become as it is specified.
 
-Within 180 seconds after the last fault:
-
-- Each Deployment and StatefulSet has exactly its pods, all ready and with the latest image, and nothing is left of deleted
-  ones.
-- EndpointSlices have the addresses of ready pods.
-- Each Service of type LoadBalancer has its load balancer, and there is no other.
-- All nodes are ready, and no container of a deleted pod runs.
-- Each component has one leader, all members of etcd have the same content, and API servers show it.
-- ResourceQuotas count what there is, unless the outcome of a creation was unknown.
-- No pod is ready on a node that has failed permanently, and the Service `kubernetes` does not lead to such a control-plane
-  node.
+Within 180 seconds after the last fault, the rules about converged clusters must hold, and all nodes and pods must be ready,
+unless their machine has failed permanently. Each component must have one leader, all members of etcd the same content, and
+API servers must serve that. ResourceQuotas are exempt if the outcome of a creation was unknown.
 
 So that everything happens within minutes, some times are shorter than in Kubernetes. For example, the longest backoff of a
 controller is 60 seconds instead of 1,000. These things are simplified:

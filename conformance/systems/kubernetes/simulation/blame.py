@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from math import inf
 from typing import Any
 
@@ -11,34 +11,10 @@ import msgspec
 
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, actor_of, sentence_of
-from kubeproof.conformance.systems.kubernetes.simulation.truth import Change
 
 Blame = Callable[[Event], bool]
 """Whether an event shows a violation. Of several, the last one does so best."""
 _decode = msgspec.json.Decoder(Event).decode
-
-
-def making(change: Change) -> Blame:
-    """Blame the request that has made a change."""
-    old, metadata = change.old or {}, (change.new or change.old or {})["metadata"]
-    is_bound = change.new is not None and "nodeName" in change.new.get("spec", {}) and "nodeName" not in old.get("spec", {})
-    is_deleted = change.new is None or ("deletionTimestamp" in metadata and "deletionTimestamp" not in old.get("metadata", {}))
-
-    def blame(event: Event) -> bool:
-        if (audit := _write(event)) is None:
-            return False
-        target, body = audit["objectRef"], audit.get("responseObject") or {}
-        version = int(body.get("metadata", {}).get("resourceVersion", 0))
-        if version == change.revision:
-            return True
-        if (target.get("namespace"), target.get("name")) != (metadata.get("namespace"), metadata["name"]):
-            return False
-        # The response may be a Status, which has no version. A deletion may also write twice, and return the later version.
-        deletes = audit["verb"] == "delete" or target.get("subresource") == "eviction"
-        binds = target.get("subresource") == "binding"
-        return not 0 < version < change.revision and ((is_deleted and deletes) or (is_bound and binds))
-
-    return blame
 
 
 def by(actor: str, until_ms: float = inf) -> Blame:
@@ -51,26 +27,21 @@ def named_in(problem: str) -> Blame:
     words = {*re.findall(r"[\w.-]+", problem)}
 
     def blame(event: Event) -> bool:
-        audit = _write(event)
-        return audit is not None and audit["objectRef"].get("name") in words and audit["objectRef"]["resource"] != "leases"
+        audit = event.args if event.action == "audit" else None
+        if not audit or audit["verb"] not in METHODS or audit["responseStatus"]["code"] >= 300:
+            return False
+        target = audit.get("objectRef", {})
+        return target.get("name") in words and target["resource"] != "leases"
 
     return blame
 
 
-def last_line(lines: list[bytes], blame: Blame, most: int | None = None) -> int | None:
-    """Return the number of the last line that is to blame, among at `most` so many. Line 1 is the header."""
-    return next((number for number in range(len(lines), 1, -1)[:most] if blame(_decode(lines[number - 1]))), None)
+def last_line(lines: list[bytes], blame: Blame) -> int | None:
+    """Return the number of the last line that is to blame. Line 1 is the header."""
+    return next((number for number in range(len(lines), 1, -1) if blame(_decode(lines[number - 1]))), None)
 
 
 def details_of(lines: list[bytes], number: int) -> dict[str, Any]:
     """Return the actor, the time, the line and the sentence of an event."""
     event = _decode(lines[number - 1])
     return {"actor": actor_of(event), "time_ms": event.time_ms, "line": number, "sentence": sentence_of(event)}
-
-
-def _write(event: Event) -> Mapping[str, Any] | None:
-    """Return the audit event of a successful write."""
-    audit = event.args if event.action == "audit" else None
-    return (
-        audit if audit and audit["verb"] in METHODS and "objectRef" in audit and audit["responseStatus"]["code"] < 300 else None
-    )

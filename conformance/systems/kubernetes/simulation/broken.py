@@ -1,5 +1,10 @@
 """The properties that are checked while a cluster runs, and how one is reported as violated."""
 
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
+from kubeproof.impl.apiserver.messages import Request
+
 NEEDS = {
     "evicted_for_a_taint": "evictions by taints",
     "gone_nodes_get_no_pods": "bindings after the deletion of a node",
@@ -21,12 +26,20 @@ NEEDS = {
     "unique_pod_cidr": "nodes that get a pod CIDR",
     "updates_kept": "workload `scripts`",
 }
-"""What must happen in a run for each property to be checked."""
+"""What must happen in a run for each property to be checked. Their violation ends a run; that of other rules does not."""
+PRINTED = {"tokens_stay": "owned_objects_stay"}
+"""The rules that are part of such a property without being its alias."""
+
+
+def find_printed_id(rule: str) -> str:
+    """Return the id under which a simulation reports a rule."""
+    return PRINTED.get(rule) or translate_id(rule, NEEDS)
 
 
 class Broken(Exception):
-    """A property is violated. `actor` has done it, if it is known and no change of an object shows it."""
+    """A property is violated by a `request`, or by an `actor`, if that is known. `line` is that of the request."""
 
-    def __init__(self, property_: str, reason: str, actor: str = "") -> None:
+    def __init__(self, property_: str, reason: str, actor: str = "", request: Request | None = None) -> None:
         super().__init__(reason)
-        self.property, self.actor = property_, actor
+        self.property, self.actor, self.request = property_, actor, request
+        self.line: int | None = None

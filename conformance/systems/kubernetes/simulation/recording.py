@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubeproof.conformance.run import format as format_
@@ -12,23 +12,21 @@ from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from kubeproof.conformance.systems.kubernetes.simulation.audit import audit_event
 from kubeproof.conformance.systems.kubernetes.simulation.streams import Streams
-from kubeproof.conformance.systems.kubernetes.simulation.truth import Change, Truth
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.machine import BEGIN_S
 from kubeproof.impl.control_plane.messages import Call
 from kubeproof.impl.control_plane.program import Component
 from kubeproof.impl.sim.world import World
-from kubeproof.impl.store.records import Event as StoreEvent
+from kubeproof.impl.store.requests import TxnRequest
 
 
 class Recording:
-    """Sees what API servers answer, and what they see of the store (control_plane/api_server.py, Observer)."""
+    """Sees what API servers answer, and what they send to the store (control_plane/api_server.py, Observer)."""
 
     def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
         """Without `is_judged` the Run is only written to the file: that of a server may be long."""
-        self.truth, self.requests = Truth(), 0
-        self.last = Event(action="start", actor="environment")
-        self.judge_change: Callable[[Change], object] = lambda _: None
+        self.requests = 0
+        self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
         self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
         self._world, self._begin_s = world, float(options.get("begin_s", BEGIN_S))
         header = Header(system="kubernetes", source="kubeproof simulate", options=dict(options))
@@ -47,8 +45,8 @@ class Recording:
         return bytes(self._lines).splitlines()
 
     def judged(self, limits: Limits) -> Judged:
-        """Judge the whole Run, as `kubeproof check` does."""
-        return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits)
+        """Judge the whole Run, as `kubeproof check` does, except for the rules that were checked while it ran."""
+        return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""
@@ -57,11 +55,6 @@ class Recording:
         if not call.request.query.get("watch"):
             self._write("audit", server, audit_event(self.requests, call, response, now - (ended - begun), now))
         self.judge_answer(call, response)
-
-    def changed(self, _server: str, events: Sequence[StoreEvent]) -> None:
-        """Keep the state of the store up to date."""
-        for change in self.truth.take(events):
-            self.judge_change(change)
 
     def watch(self, component: Component) -> None:
         """Write what the watches of a component show."""
@@ -76,5 +69,4 @@ class Recording:
         self.note("fault", "environment", {"name": name, "where": where, "seconds": seconds})
 
     def _write(self, action: str, actor: str, args: dict[str, Any] | None) -> None:
-        self.last = Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args)
-        self._writer.write(self.last)
+        self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))

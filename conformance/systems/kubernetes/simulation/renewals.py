@@ -6,8 +6,9 @@ from collections import Counter
 
 from msgspec import json
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.simulation.broken import Broken
-from kubeproof.conformance.systems.kubernetes.simulation.truth import Truth
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.messages import Call
 
@@ -20,8 +21,8 @@ IN_VAIN = 3
 class Renewals:
     """Looks at each answer of an API server."""
 
-    def __init__(self, truth: Truth, checked: set[str]) -> None:
-        self._truth, self._checked = truth, checked
+    def __init__(self, history: History, checked: set[str]) -> None:
+        self._history, self._checked = history, checked
         self._rejected: Counter[str] = Counter()
         """The renewals of each client that were rejected since it has read its Lease."""
 
@@ -36,9 +37,9 @@ class Renewals:
         self._checked.add("rejected_leaders_look")
         self._rejected[call.sender] += 1
         name, holder = request.path.removeprefix(LEASES), json.decode(request.body)["spec"]["holderIdentity"]
-        holders = [each["spec"]["holderIdentity"] for each in self._truth.all("Lease") if each["metadata"]["name"] == name]
-        if self._rejected[call.sender] == IN_VAIN and holder in holders:
-            raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again")
+        lease = self._history.objects.get("leases", name, "kube-system")
+        if self._rejected[call.sender] == IN_VAIN and holder == at(lease, "spec", "holderIdentity"):
+            raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again", call.sender)
 
     def take_release(self, leader: str, is_tried: bool) -> None:
         """Check that a leader that has to stop has tried to release its Lease. Raises Broken."""

@@ -19,8 +19,8 @@ from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Br
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
+from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
 from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
-from kubeproof.conformance.systems.kubernetes.simulation.truth import Change
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.bugs import switched_on
 from kubeproof.impl.control_plane.cluster import SHORT, Cluster, Flags, Options
@@ -46,8 +46,8 @@ RECORDED = "kube-controller-manager"
 """The component whose watches are recorded: it sees all objects."""
 FAULT_EVERY_S = 5.0
 """The mean time between two faults."""
-RESPONSE_MS, RECENT_LINES = 3000, 500
-"""A watch may deliver a write before its request is logged: that is awaited for so long, or found among so many lines."""
+RESPONSE_MS = 3000
+"""A write takes effect before its request is logged. That of a violation is awaited for so long."""
 
 
 def simulate(
@@ -96,19 +96,17 @@ class _Simulation:
         if "upgrade" in plan.faults:
             for machine in self._cluster.masters:
                 upgrade(self._cluster, machine, OLD)
-        self._safety = Safety(self._cluster, self._recording.truth)
+        self._safety = Safety(self._cluster)
+        self._renewals = Renewals(self._safety.history, self._safety.checked)
         for each in self._cluster.components:
-            each.released = partial(self._safety.renewals.take_release, each.name)
+            each.released = partial(self._renewals.take_release, each.name)
             if each.lease == RECORDED:
                 self._recording.watch(each)
-        self._recording.judge_change, self._recording.judge_answer = self._judge_change, self._judge_answer
-        self._blame: blame.Blame = lambda _: True
-        self._awaited: tuple[Broken, int] | None = None
-        """A violation whose request is not logged yet, and until when it is awaited."""
+        self._recording.proposed, self._recording.judge_answer = self._safety.take_proposal, self._judge_answer
         self._asked: dict[str, int] = {}
         """When each of the people got their last response before they had a complaint."""
         late = tuple(dict.fromkeys(name for each in workloads.values() for name in each.late)) or COLLECTIONS
-        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened, late)
+        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._recording.fault, late)
         self._people: dict[str, People] = {"users": Users(self._world.stream("users"), plan.nodes)}
         for name, workload in workloads.items():
             workload.happens(self._cluster, self._world.stream(name))
@@ -121,67 +119,47 @@ class _Simulation:
             failure = self._phases()
             judged = self._recording.judged(self._limits)
         except Broken as broken:
-            details = self._details() | judged_as((), [broken.property])
-            return self._violated(broken.property, str(broken), details, blame.by(broken.actor) if broken.actor else self._blame)
+            return self._violated(broken, self._details() | judged_as((), [broken.property]))
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
-        violations = [(each.property, each.reason) for each in judged.violations] + ([(CONVERGENCE, failure)] if failure else [])
+        violations = [Broken(each.property, each.reason) for each in judged.violations]
+        if failure:
+            violations.append(Broken(CONVERGENCE, failure))
+        violations += self._safety.violations.values()
         held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
         unknown = {name: judged.remark for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN}
         held += sorted(self._safety.checked.union(*[each.checked for each in self._people.values()]))
         lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(judged.not_judged) | unknown
-        details = self._details() | judged_as([*held, CONVERGENCE], dict(violations), lacking)
-        if judged.violations:
-            return self._violated(*violations[0], details, judged.violations[0].evidence)
-        if failure:
-            return self._violated(CONVERGENCE, failure, details, blame.named_in(failure))
+        details = self._details() | judged_as([*held, CONVERGENCE], [each.property for each in violations], lacking)
+        if violations:
+            return self._violated(violations[0], details, judged.violations[0].evidence if judged.violations else ())
         return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, property_: str, reason: str, details: dict[str, Any], shown: blame.Blame | Sequence[Evidence]) -> Outcome:
+    def _violated(self, broken: Broken, details: dict[str, Any], shown: Sequence[Evidence] = ()) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
         lines = self._recording.lines()
-        line = blame.last_line(lines, shown) if callable(shown) else shown[0].line
-        line = line or blame.last_line(lines, blame.named_in(reason)) or len(lines)  # an API server has crashed before it logged
+        line = shown[0].line if shown else broken.line
+        if broken.actor:
+            line = blame.last_line(lines, blame.by(broken.actor, self._asked.get(broken.actor, inf)))
+        line = line or blame.last_line(lines, blame.named_in(str(broken))) or len(lines)
         at = blame.details_of(lines, line)
-        evidence = [(each.line, each.what) for each in (() if callable(shown) else shown[1:])]
+        evidence = [(each.line, each.what) for each in shown[1:]]
         evidence.append((None, f"line {line}, at {at['time_ms'] / 1000:.3f} s: {at.pop('sentence')}"))
 
         def of_run(run: str | None) -> dict[str, object]:
             return {"evidence": [{"file": run, "line": number, "what": what} for number, what in evidence]}
 
-        return Outcome(Verdict.VIOLATED, property_, reason, details | {"line": line, "at": at}, of_run)
-
-    def _judge_change(self, change: Change) -> None:
-        try:
-            if self._awaited is None:
-                self._safety.take(change)
-        except Broken as broken:
-            self._blame = blame.making(change)
-            if blame.last_line(self._recording.lines(), self._blame, RECENT_LINES):
-                raise
-            self._awaited = broken, self._world.now_ms + RESPONSE_MS
+        return Outcome(Verdict.VIOLATED, broken.property, str(broken), details | {"line": line, "at": at}, of_run)
 
     def _judge_answer(self, call: Call, response: Response) -> None:
-        if self._awaited is not None:
-            if self._blame(self._recording.last):
-                raise self._awaited[0]
-            return
-        self._safety.take_answer(call, response)
+        for broken in self._safety.violations.values():
+            if broken.request is call.request:
+                broken.line = len(self._recording.lines())
+                if broken.property in NEEDS:
+                    raise broken
+        self._renewals.take(call, response)
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
-
-    def _happened(self, name: str, where: str, seconds: int) -> None:
-        """Note a fault. Servers may not have seen the last changes before a restore."""
-        self._recording.fault(name, where, seconds)
-        if name == "restore":
-            self._read_store()
-
-    def _read_store(self) -> None:
-        """Servers that have all started anew have not seen the changes before."""
-        members = [each.member for each in self._cluster.etcd if each.member]
-        if members:
-            newest = max(members, key=lambda member: member.server.kv.store.revision)
-            self._recording.truth.read(newest.server.kv.store.range(b"\0", b"", 0).kvs)
 
     def _phases(self) -> str | None:
         for name, people in self._people.items():
@@ -191,16 +169,14 @@ class _Simulation:
         self._pass(FAULTS_S)
         for name, people in self._people.items():
             if people.complaint:
-                self._blame = blame.by(name, self._asked.get(name, inf))
-                raise Broken(*people.complaint)
+                raise Broken(*people.complaint, name)
             people.is_calm = True
         self._faults.heal()
         self._recording.note("heal", "environment")
         rest = 0
         for _ in range(0, CONVERGED_WITHIN_S, STEP_S):
             self._pass(STEP_S)
-            self._read_store()
-            problem = next(problems(self._recording.truth, self._cluster), None)
+            problem = next(problems(self._safety, self._cluster), None)
             rest = 0 if problem else rest + STEP_S
             if rest > REST_S:
                 return None
@@ -216,14 +192,16 @@ class _Simulation:
         for _ in range(seconds):
             self._world.run(self._world.now_ms + 1000)
             self._limits.check()
-            if self._awaited is not None:
-                self._world.run(self._awaited[1])
-                raise self._awaited[0]
+            self._safety.take_clocks()
+            for broken in self._safety.violations.values():
+                if broken.property in NEEDS:
+                    self._world.run(self._world.now_ms + RESPONSE_MS)
+                    raise broken
 
     def _details(self) -> dict[str, Any]:
         return {
             "requests": self._recording.requests,
-            "revision": self._recording.truth.revision,
+            "revision": self._safety.revision,
             "simulated_s": self._world.now_ms // 1000,
             "environment": self._faults.happened,
         }

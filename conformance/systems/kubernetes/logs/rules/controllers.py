@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
-from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
@@ -32,6 +32,8 @@ RENEWAL_S = 4.0
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
+SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
+"""The scheduler of a simulated cluster may have these profiles."""
 UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
 """What a rule raises for an object that no API server has validated."""
 
@@ -171,6 +173,8 @@ class Controllers(of_logs.Rule):
     def _pass_time(self, now: float) -> None:
         """Forget what all caches have. They may fall far behind while a leader is paused, or after an API server restarts."""
         self._passed = now
+        if self._audited.is_simulated:
+            self._cluster.flags = SIMULATED
         if any(now - time > RENEWAL_S for time in self._renewed.values()):
             self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
         if any(0 <= now - time < LONGEST_LAG_S for clock in self.clocks.all for time in clock.restarts if time):

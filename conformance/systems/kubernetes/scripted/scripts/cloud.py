@@ -109,7 +109,7 @@ def instances() -> Script:
     )
     fail = together(*(report_node(name, "Unknown") for name in ("new", *names[:3])))
     actions = fail, Wait(5), racing(delete(NODES, "gone"), node("gone", providerID="demo://gone")), Wait(5)
-    rules = [cloud.nodes_with_instances_stay]
+    rules = cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay
     return Script(rules, setup, actions, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5)])
 
 
@@ -272,7 +272,7 @@ def joining_instances() -> Script:
     rules = (
         *CONDUCT,
         cloud.nodes_get_the_facts_of_their_instance,
-        cloud.nodes_with_instances_stay,
+        *(cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay),
         cloud.stopped_instances_have_a_taint,
     )
     return Script(

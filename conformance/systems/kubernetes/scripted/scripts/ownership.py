@@ -182,7 +182,7 @@ def namespaces() -> Script:
     setup = [create(NAMESPACES, "old"), pod("old/slow", nodeName="a"), create(SECRETS, "old/held", metadata=HOLD), pod("stays")]
     released = patch(SECRETS, "old/held", metadata={"finalizers": None})
     actions = delete(NAMESPACES, "old"), Wait(6), remove("old/slow"), Wait(17), released, Converge(30)
-    rules = *EMPTIED, ownership.namespaces_are_furnished
+    rules = *EMPTIED, ownership.namespaces_are_furnished, ownership.remaining_objects_shown
     controllers = namespace_controller(Bugs()), SERVICE_ACCOUNT, root_certificates(OPTIONS)
     return Script(rules, setup, actions, controllers, disturbed=("pods", "secrets"))
 

@@ -61,7 +61,8 @@ def adoption() -> Script:
         *(delete(REPLICA_SETS, "db"), pod("late", {"app": "db"})),
         *(together(delete(REPLICA_SETS, "cache"), empty_set("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
     ]
-    return Script([*COUNTS, replicas.only_orphans_are_adopted], [*setup, *others], actions, [controller(Bugs())])
+    rules = *COUNTS, replicas.only_orphans_are_adopted, replicas.released_pods_stay
+    return Script(rules, [*setup, *others], actions, [controller(Bugs())])
 
 
 def scheduled_replicas() -> Script:

@@ -8,6 +8,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.rules import placement, volumes
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.rules.nodes import gone_nodes_get_no_pods
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
@@ -75,7 +76,9 @@ CORRECT = _correct(configuration.DEFAULT)
 
 def scheduling(setup: Sequence[Action], *actions: Action, disturbed: Sequence[str] = ("pods", "nodes", "pods/binding")) -> Script:
     """Return a script of the scheduler alone, which ends when all pods have had their retries."""
-    return Script(RULES, [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed)
+    return Script(
+        [*RULES, gone_nodes_get_no_pods], [ACCOUNT, *setup], [*actions, Converge(11)], scheduler=CORRECT, disturbed=disturbed
+    )
 
 
 def late_class(name: str, provisioner: str = "kubernetes.io/no-provisioner") -> Send:

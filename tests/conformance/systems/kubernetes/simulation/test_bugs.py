@@ -32,14 +32,15 @@ def test_a_bug_is_found(row: Found) -> None:
 
 
 def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> None:
-    """A watch delivers this deletion before its request is logged."""
+    """This deletion takes effect before its request is logged."""
     out = str(tmp_path / "run.ndjson")
     result = simulate("cluster", nodes=8, faults=["node_failure"], bug=["evicted_pods_forgotten"], out=out)
     at: Any = result.details["at"]
     history = read_history(out)
     event = history.events[history.lines.index(at["line"])]
     assert at["actor"].startswith("kube-controller-manager")
-    assert history.sentence(event) == f"{at['actor']} deletes pod {result.message.split()[0]}"
+    pod = result.message.partition("/")[2].partition(":")[0]
+    assert history.sentence(event) == f"{at['actor']} deletes pod {pod}"
     assert at["time_ms"] == event.time_ms
     assert all(map(history.sentence, history.events))
 

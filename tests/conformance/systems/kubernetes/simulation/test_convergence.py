@@ -8,7 +8,13 @@ from typing import Any
 
 import pytest
 
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.cloud.resources import Balancer, Resources
 from kubeproof.impl.store.records import KeyValue
 
@@ -26,26 +32,44 @@ class Rest:
 
     def __init__(self) -> None:
         running = READY | {"phase": "Running"}
-        pod = {**self._named("pod", "set"), "spec": IMAGE | {"nodeName": "n"}, "status": running | {"podIP": "10.0.0.1"}}
-        pod["metadata"]["labels"] = {"app": "web"}
-        status = {"observedGeneration": 1, "availableReplicas": 1}
-        own = {**self._named("own-0", "own"), "spec": IMAGE, "status": running | {"podIP": "10.0.0.2"}}
-        template = {"replicas": 1, "template": {"spec": IMAGE}}
-        endpoint = {"addresses": ["10.0.0.1"], "conditions": {"ready": True}}
-        self.objects: dict[str, list[Object]] = {
-            "Node": [{**self._named("n"), "spec": {}, "status": READY}],
-            "Deployment": [{**self._named("web"), "kind": "Deployment", "spec": template, "status": status}],
-            "StatefulSet": [{**self._named("own"), "kind": "StatefulSet", "spec": template, "status": status}],
-            "ReplicaSet": [{**self._named("set", "web"), "kind": "ReplicaSet"}],
-            "Pod": [pod | {"kind": "Pod"}, own | {"kind": "Pod"}],
-            "Namespace": [{"metadata": {"name": "default"}}],
-            "Service": [{**self._named("web"), "spec": {"selector": {"app": "web"}, "type": "LoadBalancer"}}],
-            "Secret": [self._named("settings")],
-            "ResourceQuota": [{**self._named("quota"), "status": {"used": {"count/secrets": "1"}}}],
-            "Endpoints": [{**self._named("kubernetes"), "subsets": [{"addresses": [{"ip": "192.0.2.11"}]}]}],
-            "EndpointSlice": [{"metadata": {"labels": {"kubernetes.io/service-name": "web"}}, "endpoints": [endpoint]}],
+        pod = self._named("pod", "ReplicaSet/set", app="web")
+        pod |= {"spec": IMAGE | {"nodeName": "n"}, "status": running | {"podIPs": [{"ip": "10.0.0.1"}]}}
+        own = self._named("own-0", "StatefulSet/own", **{"controller-revision-hash": "own-1"}) | {
+            "spec": IMAGE,
+            "status": running,
         }
-        self.balancers = [Balancer("default/web", (), (), "")]
+        counts = dict.fromkeys(("replicas", "readyReplicas", "availableReplicas", "updatedReplicas", "observedGeneration"), 1)
+
+        def workload(name: str, owner: str = "") -> Object:
+            return self._named(name, owner) | {"spec": {"replicas": 1, "template": {"spec": IMAGE}}, "status": dict(counts)}
+
+        service = self._named("web") | {"spec": {"selector": {"app": "web"}, "type": "LoadBalancer"}}
+        endpoint = {"addresses": ["10.0.0.1"], "conditions": {"ready": True}}
+        labels = {
+            "kubernetes.io/service-name": "web",
+            "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+        }
+        its_slice = self._named("web", **labels) | {"addressType": "IPv4", "endpoints": [endpoint]}
+        usage = {"spec": {"hard": {"count/secrets": "5"}}, "status": {"used": {"count/secrets": "1"}}}
+        self.objects: dict[str, list[Object]] = {
+            "Node": [{"metadata": {"name": "n"}, "spec": {}, "status": READY}],
+            "Deployment": [workload("app")],
+            "StatefulSet": [workload("own")],
+            "ReplicaSet": [workload("set", "Deployment/app")],
+            "ControllerRevision": [self._named("own-1", "StatefulSet/own") | {"data": {"spec": {"template": {"spec": IMAGE}}}}],
+            "Pod": [pod, own],
+            "Namespace": [{"metadata": {"name": "default"}}],
+            "Service": [service | {"status": {"loadBalancer": {"ingress": [{"ip": "203.0.113.1"}]}}}],
+            "Secret": [self._named("settings")],
+            "ResourceQuota": [self._named("quota") | usage],
+            "Endpoint": [
+                self._named(name) | {"subsets": [{"addresses": [{"ip": address}]}]}
+                for name, address in (("kubernetes", "192.0.2.11"), ("web", "10.0.0.1"))
+            ],
+            "EndpointSlice": [its_slice],
+        }
+        self.balancers = [Balancer("default/web", ("n",), (), "203.0.113.1")]
+        self.unknown: list[Request] = []
         self.leaders = [True, False, False]
         self.running = ["pod"]
         self.contents = ["same", "same"]
@@ -54,10 +78,11 @@ class Rest:
         """The machines that have failed for good."""
 
     @staticmethod
-    def _named(name: str, owner: str = "") -> Object:
-        owners = [{"uid": owner, "controller": True}] if owner else []
+    def _named(name: str, owner: str = "", **labels: str) -> Object:
+        kind, _, its_name = owner.partition("/")
+        owners = [{"apiVersion": "apps/v1", "kind": kind, "name": its_name, "uid": its_name, "controller": True}] if owner else []
         metadata = {"name": name, "namespace": "default", "uid": name, "generation": 1, "ownerReferences": owners}
-        return {"metadata": metadata}
+        return {"metadata": metadata | {"labels": labels, "creationTimestamp": "2026-01-01T00:00:00Z"}}
 
     def _server(self) -> Any:
         caches = SimpleNamespace(version=9, stored=lambda: map(stored, self.shown))
@@ -74,8 +99,12 @@ class Rest:
 
     def problems(self) -> list[str]:
         """What is wrong."""
-        named = [each for kind in self.objects.values() for each in kind if "kind" in each]
-        truth: Any = SimpleNamespace(all=lambda kind: self.objects.get(kind, []), everything=lambda: named)
+        history = History(cloud=Cloud(Resources(balancers=tuple(sorted(self.balancers)))))
+        for kind, values in self.objects.items():
+            for value in values:
+                history.add(Write("", f"{kind.lower()}s", None, value | {"kind": kind}))
+        safety: Any = SimpleNamespace(history=history, checker=Checker(rules_with(CLOUD)), unknown=self.unknown)
+        safety.catch_up = lambda: None
         members = [
             SimpleNamespace(name=f"etcd-{number}", member=self._member(each)) for number, each in enumerate(self.contents, 1)
         ]
@@ -83,14 +112,12 @@ class Rest:
         node = SimpleNamespace(name="n", running=lambda _: pods)
         cluster: Any = SimpleNamespace(
             components=[SimpleNamespace(lease="scheduler", name="s", leads=each) for each in self.leaders],
-            cloud=SimpleNamespace(state=SimpleNamespace(resources=Resources(balancers=tuple(self.balancers)))),
             kubelets=[SimpleNamespace(machine=self._machine("n"))],
-            connections=SimpleNamespace(unanswered_ms=0),
             nodes=[node],
             etcd=members,
             servers=[self._server()],
         )
-        return [*problems(truth, cluster)]
+        return [*problems(safety, cluster)]
 
 
 def test_nothing_is_wrong_at_rest() -> None:
@@ -102,24 +129,26 @@ def test_nothing_is_wrong_at_rest() -> None:
     [
         (lambda rest: rest.leaders.reverse() or rest.leaders.pop(), "scheduler has 0 leaders"),
         (lambda rest: rest.objects["Node"][0].update(status={}), "the node n is not ready"),
-        (lambda rest: rest.objects["Deployment"][0]["spec"].update(replicas=2), "1 of 2 pods ready"),
-        (lambda rest: rest.objects["Deployment"][0]["status"].clear(), "the status of the Deployment web is old"),
+        (lambda rest: rest.objects["Deployment"][0]["spec"].update(replicas=2), "(rollouts_complete)"),
+        (lambda rest: rest.objects["Deployment"][0]["status"].clear(), "the status of the Deployment app is old"),
         (lambda rest: rest.objects["Node"].clear(), "the node n is not ready"),
-        (lambda rest: rest.objects["Deployment"].clear(), "the ReplicaSet set has no owner any more"),
-        (lambda rest: rest.objects["ReplicaSet"].clear(), "the Pod pod has no owner any more"),
+        (lambda rest: rest.objects["Deployment"].clear(), "expected owners that exist, got the removed Deployment app"),
+        (lambda rest: rest.objects["ReplicaSet"].clear(), "Pod default/pod: expected owners that exist"),
         (
             lambda rest: rest.objects["Pod"][1]["metadata"].update(name="own-7"),
-            "the pods of the StatefulSet own have wrong names",
+            "(ordinals_are_complete)",
         ),
-        (lambda rest: rest.objects["Namespace"].clear(), "is in the namespace default, which is deleted"),
+        (lambda rest: rest.objects["Namespace"].clear(), "expected a namespace that exists, got the removed default"),
+        (lambda rest: rest.objects["Namespace"][0]["metadata"].update(deletionTimestamp=""), "default, which is deleted"),
+        (lambda rest: rest.objects["Pod"][1].update(status={}), "the pod own-0 is not ready"),
         (lambda rest: rest.shown.clear(), "api-1 does not serve"),
         (lambda rest: rest.shown.append("more"), "api-1 does not serve what etcd has at revision 9"),
         (lambda rest: rest.contents.append("other"), "etcd-3 has another content than etcd-1 at revision 9"),
-        (lambda rest: rest.objects["EndpointSlice"].clear(), "the endpoints of the Service web are wrong"),
-        (lambda rest: rest.balancers.clear(), "the load balancer of default/web is missing"),
-        (lambda rest: rest.balancers.append(Balancer("default/old", (), (), "")), "the load balancer of default/old is leaked"),
+        (lambda rest: rest.objects["EndpointSlice"].clear(), "(endpoints_are_ready_pods)"),
+        (lambda rest: rest.balancers.clear(), "got [] (services_have_their_balancer)"),
+        (lambda rest: rest.balancers.append(Balancer("default/old", (), (), "")), "got [('default/old'"),
         (lambda rest: rest.running.append("old"), "n still runs the pod old, which was deleted"),
-        (lambda rest: rest.objects["Secret"].clear(), "the quota quota counts 1 Secrets, where there are 0"),
+        (lambda rest: rest.objects["Secret"].clear(), "expected a usage of 0 count/secrets, got 1"),
         (lambda rest: rest.lost.append("n"), "the pod pod is ready on n, which has failed permanently"),
         (lambda rest: rest.lost.append("cp-1"), "the Service kubernetes points to 192.0.2.11, which has failed permanently"),
     ],
@@ -128,3 +157,10 @@ def test_problems_are_named(change: Callable[[Rest], object], problem: str) -> N
     rest = Rest()
     change(rest)
     assert [each for each in rest.problems() if problem in each]
+
+
+def test_a_quota_may_count_a_creation_whose_outcome_is_unknown() -> None:
+    rest = Rest()
+    rest.objects["Secret"].clear()
+    rest.unknown.append(Request("POST", "/api/v1/namespaces/default/secrets"))
+    assert rest.problems() == []

@@ -19,8 +19,8 @@ SENT = json.dumps({"spec": {"holderIdentity": "me"}}).encode()
 def renewals(holder: str, *answers: tuple[str, int]) -> None:
     """The answers to a candidate, by method and code."""
     lease = {"metadata": {"name": "scheduler"}, "spec": {"holderIdentity": holder}}
-    truth: Any = SimpleNamespace(all=lambda _kind: [lease])
-    judge = Renewals(truth, set())
+    history: Any = SimpleNamespace(objects=SimpleNamespace(get=lambda *_: lease))
+    judge = Renewals(history, set())
     for method, code in answers:
         judge.take(Call("scheduler-1", 1, Request(method, f"{LEASES}scheduler", body=SENT), 1.0), Response(code, {}))
 
