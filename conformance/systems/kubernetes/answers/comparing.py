@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.format import Rejected
+from kubeproof.conformance.run.format import Named, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import shown
 
@@ -48,7 +48,7 @@ class ComparingChecker:
         self.events, self.has_compared = 0, False
         self._same, self._lacking = same, lacking
 
-    def judged(self) -> tuple[Agreement, ...]:
+    def judged(self) -> tuple[Named, ...]:
         """The property, if it was checked."""
         return (self._same,) if self.has_compared else ()
 
