@@ -88,4 +88,4 @@ def actor_of(user_agent: str, user: str = "") -> str:
     if product in MANAGERS or user == f"system:{MANAGERS[0]}":
         # client-go appends the name of the controller, or of its service account (rest.AddUserAgent).
         return suffix.rpartition("/")[2].rpartition(":")[2] or product
-    return user or product
+    return f"user {user}" if user else product
