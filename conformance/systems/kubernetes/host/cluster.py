@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import MutableSequence
 from random import Random
-from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.impl.apiserver.alone import Alone
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.client.times import timestamp
 
 BEGIN = 1_767_225_600.0
@@ -17,16 +15,8 @@ BEGIN = 1_767_225_600.0
 QUIET_S = 3.0
 """A cluster in which nothing has changed for so long is at rest."""
 ROUNDS_MAX = 5000
-UNNOTICED = ("/leases", "/events")
-"""Writes that go on when a cluster is at rest."""
-
-
-class Sent(NamedTuple):
-    """A request that writes, with its answer."""
-
-    time: float
-    request: Request
-    response: Response
+UNNOTICED = "leases", "events"
+"""The kinds whose writes go on when a cluster is at rest."""
 
 
 class Cluster(Processes):
@@ -34,20 +24,16 @@ class Cluster(Processes):
 
     def __init__(self, seed: int = 0) -> None:
         self.now = BEGIN
-        self.writes: MutableSequence[Sent] = []
-        """Those that have changed something, except for leases and events."""
-        self._server = Alone(lambda: timestamp(self.now), Random(seed), libraries=LIBRARIES)
+        self.writes: MutableSequence[Write] = []
+        """All but the UNNOTICED ones."""
+        self._changed_at = self.now
+        self.send = ReportingServer(lambda: timestamp(self.now), Random(seed), self._note).handle
         super().__init__(self.send, lambda: self.now, rounds_max=ROUNDS_MAX)
-        self._changed_at, self._revision = self.now, 0
 
-    def send(self, request: Request) -> Response:
-        """Send a request and return its answer."""
-        response = self._server.handle(request)
-        before, self._revision = self._revision, self._server.store.store.revision
-        if self._revision != before and not any(each in request.path for each in UNNOTICED):
-            self.writes.append(Sent(self.now, request, response))
+    def _note(self, write: Write) -> None:
+        if write.kind not in UNNOTICED:
+            self.writes.append(write)
             self._changed_at = self.now
-        return response
 
     def run_for(self, seconds: float) -> None:
         """Let time pass."""

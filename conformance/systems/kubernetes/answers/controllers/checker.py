@@ -26,9 +26,10 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import 
     recorded,
     varying,
 )
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster, Sent
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
 from kubeproof.conformance.systems.kubernetes.objects.fields import items, uid
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle
@@ -159,7 +160,7 @@ class ControllersChecker(ComparingChecker):
             if NUMBER.sub("~", path) not in unsteady:
                 yield Difference(line, step.number, path, "", Described("this object"), MISSING)
 
-    def _changes(self, line: int, step: Step, sent: Iterable[Sent]) -> Iterator[Difference]:
+    def _changes(self, line: int, step: Step, sent: Iterable[Write]) -> Iterator[Difference]:
         """Differences in what controllers have created and deleted, and in which order."""
         varies = {varying(each) for fact in step.facts for each in fact.line.varies}
         changes, orders = made(sent, self._names), recorded(step.facts)

@@ -2,21 +2,20 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from itertools import groupby
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Fact
-from kubeproof.conformance.systems.kubernetes.host.cluster import Sent
+from kubeproof.conformance.systems.kubernetes.objects.fields import name
+from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, Write
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 NUMBER = re.compile(r"~\d+$")
-UNRECORDED = ("Endpoints", "Event", "Lease")
-KINDS_BY_PLURAL = {kind.plural: kind.name for kind in KINDS if kind.name not in UNRECORDED}
-MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
+RECORDED = {kind.plural for kind in KINDS} - {"endpoints", "namespaces"}
 IN_ORDER = ("statefulset-controller",)
 """Controllers that promise an order. Others begin several changes at once, or in any order."""
 VERBS = {"POST": "create", "DELETE": "delete"}
@@ -34,28 +33,21 @@ class Change(NamedTuple):
         return f"{self.by}: {self.verb} {self.kind} {self.name}"
 
 
-def made(writes: Iterable[Sent], names: Names) -> list[Change]:
+def made(writes: Iterable[Write], names: Names) -> list[Change]:
     """The changes that controllers have made, in their order."""
     found: list[Change] = []
     generated: dict[str, str] = {}
-    for each in writes:
-        program, _, by = each.request.headers.get("user-agent", "").partition("/")
-        verb = VERBS.get(each.request.method)
-        parts = each.request.path.split("/")
-        at = next((number for number, part in enumerate(parts) if part in KINDS_BY_PLURAL and part != "namespaces"), 0)
-        if program not in MANAGERS or not verb or not at or each.response.code >= 300 or len(parts) > at + 2:
+    for _, (*_, write) in groupby(writes, lambda write: (id(write.request), write.kind)):  # a deletion may be two writes
+        request, kind, actual = write.request, write.value["kind"], name(write.value)
+        if not request.headers.get("user-agent", "").startswith(MANAGERS) or write.kind not in RECORDED:
             continue
-        kind = KINDS_BY_PLURAL[parts[at]]
-        if verb == "create":
-            metadata = json.loads(each.request.body)["metadata"]
-            actual = each.response.body["metadata"]["name"]
-            name = f"{metadata['generateName']}~" if "name" not in metadata else actual
-            generated[actual] = name
-        elif len(parts) > at + 1:
-            name = generated.get(parts[at + 1], parts[at + 1])
-        else:
+        if request.method == "POST" and request.path.endswith(f"/{write.kind}"):
+            metadata = write.body["metadata"]
+            generated[actual] = actual if "name" in metadata else f"{metadata['generateName']}~"
+        elif request.method != "DELETE" or not request.path.endswith(f"/{write.kind}/{actual}"):
             continue  # how often a collection is deleted depends on when its objects go
-        found.append(Change(by, verb, kind, NUMBER.sub("~", names.shown(kind, name))))
+        shown = NUMBER.sub("~", names.shown(kind, generated.get(actual, actual)))
+        found.append(Change(write.actor, VERBS[request.method], kind, shown))
     return found
 
 
