@@ -18,9 +18,13 @@ from kubeproof.models.logic.specification import Specification
 
 
 class Partly(NamedTuple):
-    """A relation of which only some tuples are known. Each ends with its truth value."""
+    """A relation of which only some tuples are known. Each ends with its truth value.
+
+    With a `first` element, all tuples that begin with it are known: those that are not given are false.
+    """
 
     relation: Relation
+    first: object = None
 
 
 Proposal = tuple[str, dict[str, Any]]
@@ -121,12 +125,12 @@ class Abstraction:
         before = freeze(self.state()) if self._state is None else self._state
         calls = Explained.of({}, self.follow(self.select(writes), step), {}).calls
         after = self._state = freeze(self.state())
-        return Explained(before + freeze(self.beforehand()), calls, after) if calls or before != after else STUTTER
+        return Explained(before + freeze(self.beforehand()), calls, after)
 
     def localize(self, step: Explained) -> Abstract:
         """Return the latest step with elements of its own. All others have no tuples, so no guard depends on them."""
-        if step is STUTTER:
-            return abstract(step)
+        if not step.calls and step.before == step.after:
+            return abstract(STUTTER)
         elements = self._find_elements([step])
         rigid = freeze(self.rigid(elements))
         return abstract(step._replace(before=step.before + rigid, after=step.after + rigid), tuple(elements.items()))
@@ -168,6 +172,8 @@ def known(state: Frozen) -> Known:
     result = Known()
     for symbol, rows in state:
         if isinstance(symbol, Partly):
+            if symbol.first is not None:
+                result.close(symbol.relation, (symbol.first,))
             for *arguments, holds in rows:
                 result.set(symbol.relation, tuple(arguments), holds)
         elif isinstance(symbol, Function):

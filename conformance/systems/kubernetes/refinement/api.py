@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Opened, Sent
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     name,
@@ -82,7 +83,7 @@ class ApiServers(OfStore):
                 if each.revision <= observed and (server, each) not in self._cached:
                     self._cached[server, each] = None
                     yield "server_observe", {"s": server, "v": each}
-        sent, response = step.sent, step.response
+        sent, response = step.sent, next((body.answer for body in step.sends if isinstance(body, Answered)), None)
         if sent is None or sent.method != "GET":
             return
         named = sent.request().query.get("resourceVersion")

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 
 from kubeproof.conformance.explore.system import Event, Transition
 from kubeproof.conformance.refinement.judge import Facts
@@ -87,9 +88,12 @@ class Kubelets(OfStore):
         stops = [("stop", {"k": kubelet, "p": pod}) for _, (kubelet, pod) in claims if pod not in running]
         return Explained.of({}, stops, {})._replace(claims=claims)
 
+    @cached_property
+    def _nodes(self) -> dict[str, str]:
+        return {uid(pod): node_of(pod) for pod in self.versions("pods") if node_of(pod)}
+
     def _containers(self, machine: MachineState) -> list[tuple[str, str]]:
-        nodes = {uid(pod): node_of(pod) for pod in self.versions("pods") if node_of(pod)}
-        return [(nodes[pod.uid], pod.uid) for pod in machine.pods]
+        return [(self._nodes[pod.uid], pod.uid) for pod in machine.pods]
 
 
 def _of_machine(ran: Sequence[tuple[str, str]], runs: Sequence[tuple[str, str]]) -> Explained:

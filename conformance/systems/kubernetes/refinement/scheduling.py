@@ -9,30 +9,31 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Transition
-from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Known, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
-from kubeproof.conformance.systems.kubernetes.model.api import Api, Got, Seen, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Programs, Suspended
+from kubeproof.conformance.explore.system import Event, Message, Transition
+from kubeproof.conformance.refinement.judge import Fact
+from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen, Sent
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Proposal, abstract
-from kubeproof.conformance.systems.kubernetes.refinement.store import api_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Explained, Partly, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
 from kubeproof.conformance.systems.kubernetes.rules import placement
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.binding import Binding, Point
 from kubeproof.impl.scheduler.cache import CacheState
 from kubeproof.models import scheduling as spec
+from kubeproof.models.logic.formulas import Symbol
 
 UNIT = 5 * 10**8
 """Half a CPU, in nanos: no pod of the explored clusters requests less."""
 UNITS_MAX = 6
-PODS = "/registry/pods/"
 
 
 class Share(NamedTuple):
@@ -55,126 +56,87 @@ class Pod(NamedTuple):
     node: str
 
 
-def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
-    if not isinstance(model.system, Programs):
-        return ["other systems than control-plane"]
-    if not any(isinstance(each, SchedulerProgram) for each in model.system.programs):
-        return ["clusters without a scheduler"]
-    has_nodes = any(pod.node for pod in _pods(api_of(model.system).first).values())
-    return ["pods that are created with a node"] if has_nodes else []
+class Schedulers(OfStore):
+    """The pods as they are stored, and as each scheduler counts them. A scheduler has the number of its component."""
 
+    specification, kinds = spec.scheduling, ("pods",)
 
-def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of API servers and schedulers."""
-    assert isinstance(model.system, Programs)
-    covered = [at for at, each in enumerate(model.system.programs) if isinstance(each, Api | SchedulerProgram)]
-    steps = [step for step in taken if step[0] in covered]
-    mapped, initial = Map(model.system, steps), model.system.initial()
-    return Reading(mapped.world, [First(mapped.known(at, initial[at]), frozenset()) for at in covered], steps, mapped.abstract)
+    def lacks(self, programs: Sequence[Program]) -> list[str]:
+        return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
 
+    def leaves_out(self) -> list[str]:
+        return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []
 
-class Map:
-    """Maps the steps of these programs."""
-
-    def __init__(self, system: Programs, steps: Iterable[Transition]) -> None:
-        self._names, self._api = system.names, api_of(system)
-        schedulers = [
-            name for name, each in zip(system.names, system.programs, strict=True) if isinstance(each, SchedulerProgram)
-        ]
-        logs = {state.log for _, state, _, _ in steps if isinstance(state, Stored)}
-        logs |= {step.state.log for _, _, _, step in steps if isinstance(step.state, Stored)}
-        objects = [self._api.first, *(dict(changes) for log in logs for changes in log)]
-        nodes = sorted({key.rpartition("/")[2] for each in objects for key in each if key.startswith("/registry/nodes/")})
-        pods = [
-            json.loads(data) for data in {data for each in objects for key, data in each.items() if data and key.startswith(PODS)}
-        ]
+    def fixed(self) -> Elements:
+        nodes = {*map(fields.name, self.versions("nodes"))}
         shares = [Share(*each) for each in product(nodes, range(UNITS_MAX), range(UNITS_MAX + 1), (True, False))]
-        self.world = World(
-            universes={
-                spec.Pod: sorted({pod.uid for each in objects for pod in _pods(each).values()}),
-                spec.Node: nodes,
-                spec.Unit: list(product(nodes, range(UNITS_MAX))),
-                spec.Share: shares,
-                spec.Scheduler: schedulers,
-            },
-            rigid={
-                spec.repels: {
-                    (one["metadata"]["uid"], two["metadata"]["uid"]) for one, two in product(pods, pods) if _repel(one, two)
-                },
-                spec.has: {(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)},
-            },
-            values={spec.node: {(share,): share.node if share.exists else None for share in shares}},
-        )
+        pods, units = [*map(fields.uid, self.versions("pods"))], [*product(nodes, range(UNITS_MAX))]
+        return {spec.Pod: pods, spec.Node: [*nodes], spec.Unit: units, spec.Share: shares}
 
-    # ---- states
+    def rigid(self, elements: Elements) -> Tuples:
+        pods, shares = self.versions("pods"), elements[spec.Share]
+        return {
+            spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
+            spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
+            spec.node: [(share, share.node if share.exists else None) for share in shares],
+            spec.share: [(division, *pair) for division in elements[spec.Division] for pair in division],
+        }
 
-    def known(self, component: int, state: Any) -> Known:
-        """What the local state of a component determines."""
-        known, name = Known(), self._names[component]
-        if isinstance(state, Stored):
-            stored, pods = self._stored(state), self._all_pods(state)
-            _close(known, spec.bound, (), {(pod.uid, pod.node) for pod in pods if pod.node})
-            _close(known, spec.deleted, (), {(pod.uid,) for pod in pods - set(stored.values())})
-            return known
-        scheduling = _at_rest(state)
-        known.set(spec.active, (name,), isinstance(scheduling, Scheduling))
-        if isinstance(scheduling, Scheduling):
-            cache = scheduling.scheduler.cache
-            _close(known, spec.counts, (name,), {(name, pod.uid, pod.node_name) for pod in cache.pods})
-            _close(known, spec.sees_node, (name,), {(name, node.name) for node in cache.nodes})
-            known.close(spec.maybe_bound, (name,), *_maybe_bound(state))
-        return known
+    def state(self) -> Tuples:
+        return {
+            spec.bound: [(pod, node) for pod, write in self.last.items() if (node := fields.node_of(write.value))],
+            spec.deleted: [pod for pod, write in self.last.items() if _is_withdrawn(write.new)],
+        }
 
-    def _stored(self, state: Stored) -> dict[str, Pod]:
-        return _pods(dict(self._api.first) | {key: data for changes in state.log for key, data in changes})
+    def take(self, writes: Iterable[Write], step: Served) -> Explained:
+        claims = frozenset(fact for body in step.sends for fact in _facts(body))
+        return super().take(writes, step)._replace(given=frozenset(_facts(step.sent)), claims=claims)
 
-    def _all_pods(self, state: Stored) -> set[Pod]:
-        """The last state of each pod, also of deleted ones."""
-        last: dict[str, Pod] = {}
-        for objects in (self._api.first, *map(dict, state.log)):
-            last |= {pod.uid: pod for pod in _pods(objects).values()}
-        return set(last.values())
+    def explain(self, write: Write) -> Iterator[Proposal]:
+        pod, node = fields.uid(write.value), fields.node_of(write.new)
+        if _is_withdrawn(write.new):
+            if write.creates or not _is_withdrawn(write.old):
+                yield "delete", {"p": pod}
+        elif write.old and fields.node_of(write.old) != node:
+            yield "bind", {"p": pod, "n": node}
 
-    # ---- steps
+    def covers(self, program: Program) -> bool:
+        return isinstance(program, SchedulerProgram)
 
-    def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification."""
-        component, before, cause, (after, sends, *_) = taken
-        if not isinstance(before, Stored) and self._names[component] not in self.world.universes[spec.Scheduler]:
-            return abstract(STUTTER)
+    def explain_other(self, taken: Transition) -> Explained:
+        """The step of a scheduler."""
+        scheduler, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
-        known, then = self.known(component, before), self.known(component, after)
+        known, was, is_ = _known(scheduler, before), _at_rest(before), _at_rest(after)
         given = {*_remembered(before), *_facts(body)}
         claims = {*_remembered(after), *(fact for each in sends for fact in _facts(each.body))}
-        if isinstance(before, Stored):
-            assert isinstance(after, Stored)
-            return _abstract(known, given, self._of_api(before, after), then, claims)
-        name, was, is_ = self._names[component], _at_rest(before), _at_rest(after)
         if (binding := _sent(before)) and _is_error(body):
             given.add((spec.in_flight, (binding.uid, binding.node)))
         if (looked := _looked_for(before)) and isinstance(body, Answered):
-            known.close(spec.in_flight, (looked,))
+            known[Partly(spec.in_flight, looked)] = ()
             if _is_error(body):
                 given.add((spec.deleted, (looked,)))
         division = _divide(is_.scheduler.cache) if isinstance(is_, Scheduling) else ()
         if not isinstance(was, Scheduling) and isinstance(is_, Scheduling):
-            _close(known, spec.in_flight, (), set())
-            _close(known, spec.bound, (), {(pod.uid, pod.node_name) for pod in is_.scheduler.cache.pods})
-            for pod in is_.scheduler.cache.pods:
-                known.set(spec.deleted, (pod.uid,), False)
-        calls = [
-            (action, {"s": name} | arguments) for action, arguments in _of_scheduler(was, is_, before, cause, after, division)
-        ]
-        return _abstract(known, given, calls, then, claims, division)
+            listed = {pod.uid: pod.node_name for pod in is_.scheduler.cache.pods}
+            known |= {spec.in_flight: (), spec.bound: listed.items(), Partly(spec.deleted): [(pod, False) for pod in listed]}
+        proposals = _of_scheduler(was, is_, before, cause, after, division)
+        calls = [(action, {"s": scheduler} | arguments) for action, arguments in proposals]
+        return Explained.of(known, calls, _known(scheduler, after))._replace(given=frozenset(given), claims=frozenset(claims))
 
-    def _of_api(self, before: Stored, after: Stored) -> Iterator[Proposal]:
-        was, is_ = self._stored(before), self._stored(after)
-        for key, pod in was.items():
-            if key not in is_ or is_[key].uid != pod.uid:
-                yield "delete", {"p": pod.uid}
-            elif is_[key].node != pod.node:
-                yield "bind", {"p": pod.uid, "n": is_[key].node}
+
+def _known(scheduler: int, state: Any) -> dict[Symbol | Partly, Iterable[Any]]:
+    """What the local state of a scheduler determines."""
+    scheduling = _at_rest(state)
+    if not isinstance(scheduling, Scheduling):
+        return {Partly(spec.active): [(scheduler, False)]}
+    cache = scheduling.scheduler.cache
+    return {
+        Partly(spec.active): [(scheduler, True)],
+        Partly(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
+        Partly(spec.sees_node, scheduler): [(scheduler, node.name, True) for node in cache.nodes],
+        Partly(spec.maybe_bound, scheduler): [(scheduler, pod, True) for pod in _maybe_bound(state)],
+    }
 
 
 def _of_scheduler(
@@ -264,8 +226,9 @@ def _maybe_bound(state: Any) -> set[str]:
 
 
 def _facts(body: Any) -> Iterator[Fact]:
-    """The facts that a message implies."""
-    if isinstance(body, Asked) and isinstance(body.request, Sent) and (binding := _binding(body.request)):
+    """The facts that a message or a request implies."""
+    request = body.request if isinstance(body, Asked) else body
+    if isinstance(request, Sent) and (binding := _binding(request)):
         yield spec.in_flight, (binding.uid, binding.node)
     if isinstance(body, Notification) and isinstance(body.change, Seen):
         yield from _deletions([body.change])
@@ -287,9 +250,9 @@ def _deletions(events: Iterable[Seen]) -> Iterator[Fact]:
             yield spec.deleted, (value["metadata"]["uid"],)
 
 
-def _is_withdrawn(pod: Mapping[str, Any]) -> bool:
-    """Whether a pod is being deleted before it has a node. It counts as deleted, as the API server does not bind it any more."""
-    return "deletionTimestamp" in pod["metadata"] and "nodeName" not in pod["spec"]
+def _is_withdrawn(pod: Object | None) -> bool:
+    """Whether a pod is absent, or is being deleted before it has a node: the API server does not bind it any more."""
+    return fields.is_deleted(pod) and not fields.node_of(pod)
 
 
 def _divide(cache: CacheState) -> Division:
@@ -308,34 +271,4 @@ def _units(amounts: Any) -> int:
     return int(parse(amounts.get("cpu", "0")).nanos // UNIT)
 
 
-def _pods(objects: Mapping[str, str | None]) -> dict[str, Pod]:
-    """The pods among stored objects, by their keys."""
-    found = {key: json.loads(data) for key, data in objects.items() if data and key.startswith(PODS)}
-    return {
-        key: Pod(value["metadata"]["uid"], value["spec"].get("nodeName", ""))
-        for key, value in found.items()
-        if not _is_withdrawn(value)
-    }
-
-
-def _close(known: Known, relation: Any, beginning: tuple[Any, ...], tuples: set[tuple[Any, ...]]) -> None:
-    """Record that among the tuples with this beginning, the relation holds for these only."""
-    known.closed.setdefault(relation, set()).add(beginning)
-    known.true.setdefault(relation, set()).update(tuples)
-
-
-def _abstract(
-    before: Known, given: Iterable[Fact], calls: Iterable[Proposal], after: Known, claims: Iterable[Fact], division: Division = ()
-) -> Abstract:
-    return Abstract(
-        before,
-        frozenset(given),
-        tuple([Call(name, tuple(arguments.items())) for name, arguments in calls]),
-        after,
-        frozenset(claims),
-        {spec.Division: [division]},
-        {spec.share: {(division, uid): share for uid, share in division}},
-    )
-
-
-SCHEDULING = RefinementMap(spec.scheduling, leaves_out, read)
+SCHEDULING = of_store(Schedulers)

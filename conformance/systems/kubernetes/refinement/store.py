@@ -5,7 +5,7 @@ A request is served within one step. So each of its writes is explained by the r
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import chain
 from math import inf
@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Api, Changes, Sent, Stored
-from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Program, Programs
+from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Program, Programs
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
@@ -29,11 +29,11 @@ from kubeproof.impl.apiserver.storage.objects import decoded
 
 
 class Served(NamedTuple):
-    """A step of the API servers: the state after it, and its request and response if it has any."""
+    """A step of the API servers: the state after it, its request if it has one, and the bodies of the messages that it sends."""
 
     state: Stored
     sent: Sent | None = None
-    response: object = None
+    sends: Sequence[object] = ()
 
     @property
     def observed(self) -> list[float]:
@@ -43,6 +43,10 @@ class Served(NamedTuple):
 
 class OfStore(Abstraction):
     """It follows steps that are Served, and may explain those of other components."""
+
+    def lacks(self, programs: Sequence[Program]) -> list[str]:  # noqa: ARG002
+        """Return what the specification does not cover of the components."""
+        return []
 
     def covers(self, program: Program) -> bool:  # noqa: ARG002
         """Whether the specification also describes a component."""
@@ -59,11 +63,12 @@ def of_store(make: type[OfStore]) -> RefinementMap:
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Programs):
             return ["other systems than control-plane"]
-        return make(_decode((_first(api_of(model.system)),))).leaves_out()
+        abstraction = make(_decode((_first(_api_of(model.system)),)))
+        return abstraction.lacks(model.system.programs) or abstraction.leaves_out()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         assert isinstance(model.system, Programs)
-        api, programs, decode = api_of(model.system), model.system.programs, cache(_decode)
+        api, programs, decode = _api_of(model.system), model.system.programs, cache(_decode)
         first, number = _first(api), programs.index(api)
         setup = number, None, Event("set up"), Step(api.initial())
         others = [at for at, program in enumerate(programs) if make(()).covers(program)]
@@ -87,8 +92,7 @@ def of_store(make: type[OfStore]) -> RefinementMap:
             new = decode((first, *log))[len(past) :]
             if sent:
                 new = [write._replace(actor=actor_of(sent.agent), request=sent.request()) for write in new]
-            response = next((each.body.answer for each in sends if isinstance(each.body, Answered)), None)
-            return abstraction.take(new, Served(after, sent, response))
+            return abstraction.take(new, Served(after, sent, [message.body for message in sends]))
 
         world, start = whole.world({*map(explain, (setup, *steps))}), First(known(freeze(whole.state())), frozenset())
         return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup])
@@ -96,7 +100,7 @@ def of_store(make: type[OfStore]) -> RefinementMap:
     return RefinementMap(make.specification, leaves_out, read)
 
 
-def api_of(system: Programs) -> Api:
+def _api_of(system: Programs) -> Api:
     """Return the API servers."""
     return next(program for program in system.programs if isinstance(program, Api))
 
