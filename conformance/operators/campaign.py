@@ -79,6 +79,7 @@ class Campaign:
         """The tests with faults, also those that the user has not selected."""
         self.checked_rules: set[str] = set()
         """The rules of Kubernetes that a write of some test could have violated."""
+        self.unchecked_rules: dict[str, str] = {}
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._limits = limits
@@ -350,6 +351,7 @@ class Campaign:
         for outcome in executor.over(self._tester, tasks, self._limits.check):
             self.runs += 1
             self.checked_rules |= outcome.record.checked_rules
+            self.unchecked_rules |= outcome.record.unchecked_rules
             self.processor_s += outcome.record.processor_s
             yield outcome
 

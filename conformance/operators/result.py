@@ -243,6 +243,7 @@ def _properties(campaign: Campaign, verdict: Verdict, message: str) -> dict[str,
     violated = [finding.property for failure in failures for finding in failure.findings]
     reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message
     lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)
+    lacking |= campaign.unchecked_rules
     if not campaign.options.service_account:
         lacking[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
     return judged_as([name for name in names if name not in lacking], violated, lacking)

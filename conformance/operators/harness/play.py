@@ -104,6 +104,7 @@ class Play:
             total_silence_s=sum(self._log.silences_s),
             processor_s=self._deployment.processor_s,
             checked_rules=frozenset(self._cluster.monitor.checked),
+            unchecked_rules=self._cluster.monitor.unchecked,
             violated_rules=self._cluster.violated_rules,
         )
 

@@ -126,6 +126,8 @@ class Record(NamedTuple):
     """The kind of each resource that the operator has tried to write."""
     checked_rules: frozenset[str] = frozenset()
     """The rules of Kubernetes that a write could have violated."""
+    unchecked_rules: Mapping[str, str] = {}
+    """Those that could not check a write, each with the reason."""
     violated_rules: Mapping[str, tuple[int, str]] = {}
     """Those that are violated, each with the step and the sentence of its first violation."""
 

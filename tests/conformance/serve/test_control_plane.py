@@ -11,6 +11,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.process import named
 from kubeproof.impl.client.requests import create
@@ -265,6 +266,14 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
     cluster.handler.handle(named(create(PODS, pod), "kube-controller-manager/replicaset-controller"))
     assert checked(tmp_path / "run", cluster.run.getvalue()).property == "replicas_not_exceeded"
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=60).verdict is Verdict.HOLDS
+
+
+def test_a_rule_that_cannot_read_an_object_is_not_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    rule = all_rules()["surge_is_kept"]
+    monkeypatch.setitem(all_rules(), rule.id, rule._replace(holds=lambda write, _: write.creates or write.value["absent"]))
+    result = checked(tmp_path / "run", run_of_rollout())
+    assert (result.verdict, rule.id in result.details["properties"]) == (Verdict.HOLDS, False)
+    assert "deployment-controller updates ReplicaSet default/web-" in result.details["not_judged"][rule.id]
 
 
 def test_a_run_with_a_wrong_time_is_invalid(tmp_path: Path) -> None:

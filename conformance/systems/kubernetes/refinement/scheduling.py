@@ -158,7 +158,7 @@ def _of_scheduler(
     if isinstance(was, Scheduling):
         counts, counted = ({(pod.uid, pod.node_name) for pod in each.pods} for each in (cache, former))
         gone = {uid for uid, _ in counted} - {uid for uid, _ in counts}
-        known = {pod.uid for pod in is_.scheduler.pods if not _is_withdrawn(pod.object)}
+        known = {pod.uid for pod in is_.scheduler.pods if not _is_withdrawn({**pod.object})}
         if (binding := _sent(before)) and isinstance(cause, Message) and _has_failed(cause, binding, is_):
             yield "reject_binding", {"p": binding.uid, "n": binding.node}
         elif binding and isinstance(cause, Message) and _is_error(cause.body):

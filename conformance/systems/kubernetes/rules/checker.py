@@ -5,19 +5,22 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from functools import cache
 from importlib import import_module
+from pathlib import Path
 from pkgutil import iter_modules
 
-from kubeproof.conformance.systems.kubernetes import rules
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, Rule, Violation
 
+UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
+"""What a rule raises for an object that no API server has validated."""
+
 
 @cache
 def all_rules() -> dict[str, Rule]:
     """Return the rules of all files in this folder, by their ids."""
-    modules = [import_module(f"{rules.__name__}.{found.name}") for found in iter_modules(rules.__path__)]
+    modules = [import_module(f"{__package__}.{found.name}") for found in iter_modules([str(Path(__file__).parent)])]
     return {value.id: value for module in modules for value in vars(module).values() if isinstance(value, Rule)}
 
 

@@ -6,23 +6,31 @@ from collections.abc import Mapping
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.rule import Finding
 
 
 class Monitor:
-    """`checked` has the rules that could have been violated, and `violations` the first violation of each, as a sentence."""
+    """`checked` has the rules that could have been violated, and `violations` the first violation of each, as a sentence.
+
+    A rule that cannot read an object is `unchecked`, with the reason. Its error must not become the response to a client.
+    """
 
     def __init__(self, checker: Checker, history: History) -> None:
         self.checker, self.history = checker, history
         self.checked: set[str] = set()
         self.violations: dict[str, str] = {}
+        self.unchecked: dict[str, str] = {}
 
     def add(self, write: Write) -> None:
         """Check a write that is made at the present time of the history."""
         write = write._replace(time=self.history.now)
         self.history.add(write)
-        self.note(self.checker.check_write(write, self.history), write)
+        for rule in self.checker.about(write.kind, write.actor, write.change):
+            try:
+                self.note({rule.id: rule.holds(write, self.history)}, write)
+            except UNREADABLE as error:
+                self.unchecked.setdefault(rule.id, f"it cannot read the objects when {describe(None, write)}: {error!r}")
 
     def note(self, findings: Mapping[str, Finding], cause: object) -> None:
         """Keep what rules have found."""

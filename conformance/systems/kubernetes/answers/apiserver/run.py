@@ -119,7 +119,11 @@ class RunChecker(ComparingChecker):
 
     def judged(self) -> tuple[Named, ...]:
         """The properties that were checked."""
-        return *super().judged(), *[all_rules()[id_] for id_ in sorted(self._monitor.checked)]
+        return *super().judged(), *[all_rules()[id_] for id_ in sorted(self._monitor.checked - self._monitor.unchecked.keys())]
+
+    def not_judged(self) -> dict[str, str]:
+        """Why other properties were not checked."""
+        return super().not_judged() | self._monitor.unchecked
 
     def take(self, line: int, event: Event) -> None:
         """Judge an event. Raises OtherAnswer, BrokenRule or CannotBeJudged."""

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated, rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, DOCS, FORBIDDEN, RESPONSE, Rule
 
@@ -34,8 +34,6 @@ SKEW_S = 0.1
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 """The scheduler of a simulated cluster may have these profiles."""
-UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
-"""What a rule raises for an object that no API server has validated."""
 
 
 def rules_for_logs() -> list[Rule]:
