@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
@@ -24,13 +24,16 @@ class RecordedStore(Store):
         super().__init__()
         self.consulted: set[str] = set()
         self.listed: set[str] = set()
-        self.horizon = self.revision = 0
-        """The number and the revision of the oldest state that a cache may have."""
+        self.revision = 0
+        """The revision of the oldest state that a cache may have."""
         self.audited = audited
         self._created: set[tuple[str, str]] = set()
         """The indexes and values of the live objects whose creation is in the logs."""
         self._uncertain: defaultdict[str, dict[Key, float]] = defaultdict(dict)
         """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
+        self._unindexed: defaultdict[str, set[Key]] = defaultdict(set)
+        """Those of them of which no version is known, so that they may have any owner or node."""
+        self._resolved: deque[tuple[float, str, Key]] = deque()
 
     def note_creation(self, write: Write) -> None:
         """The logs have everything that belongs to a new object."""
@@ -44,7 +47,14 @@ class RecordedStore(Store):
 
     def doubt(self, kind: str, key: Key, until: float = inf) -> None:
         """An object is unknown in the states before one with a number."""
+        if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
+            return  # nothing is known of this kind
         self._uncertain[kind][key] = until
+        if until < inf:
+            self._resolved.append((until, kind, key))
+            self._unindexed[kind].discard(key)
+        elif key not in self.latest[kind]:
+            self._unindexed[kind].add(key)
 
     def is_unknown(self, kind: str, key: Key) -> bool:
         """Whether the latest version of an object is unknown."""
@@ -54,21 +64,24 @@ class RecordedStore(Store):
         self.consulted.add(kind)
         if kind not in self.listed and not (kind in self.audited.with_bodies and self.is_created(index, value)):
             raise Unrecorded(kind)
-        for key in [*self._uncertain[kind]] if self._uncertain[kind] else ():
-            if key not in self.latest[kind] or not index or key in self.index.get((kind, index, value), ()):
-                self.require_object(kind, key)
+        if uncertain := self._uncertain[kind]:
+            keys = self.index.get((kind, index, value), {})
+            if not index or self._unindexed[kind] or not uncertain.keys().isdisjoint(keys.keys()):
+                raise Unrecorded(kind)
 
     def require_object(self, kind: str, key: Key) -> None:
         self.consulted.add(kind)
         if key in self._uncertain[kind]:
-            if self._uncertain[kind][key] > self.horizon:
-                raise Unrecorded(kind)
-            del self._uncertain[kind][key]
+            raise Unrecorded(kind)
 
     def forget(self, version: Version) -> None:
-        super().forget(version)
-        write, self.horizon = version.write, version.number
+        Store.forget(self, version)
+        write = version.write
         self.revision = write.revision or self.revision
+        while self._resolved and self._resolved[0][0] <= version.number:
+            until, kind, key = self._resolved.popleft()
+            if self._uncertain[kind].get(key) == until:
+                del self._uncertain[kind][key]
         if write.new is None:
             self._created.discard((OF, uid(write.value)))
             if write.kind in _INDEXES:

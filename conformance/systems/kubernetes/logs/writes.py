@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, TypedDict
-
-import msgspec
+from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.decoding import decode_version
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
@@ -35,25 +34,6 @@ METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELET
 _DELETION = DELETES, REMOVES
 _CHANGES = {"create": (CREATES,), "binding": (BINDS,), "eviction": _DELETION, "delete": _DELETION, "deletecollection": _DELETION}
 _EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION}
-
-
-class _Owner(TypedDict, total=False):
-    apiVersion: str
-    kind: str
-    name: str
-    uid: str
-    controller: bool | None
-    blockOwnerDeletion: bool | None
-
-
-_METADATA = "name namespace uid resourceVersion generateName generation creationTimestamp deletionTimestamp labels annotations"
-_FIELDS = "apiVersion kind type value subsets endpoints ports addressType rules aggregationRule revision data secrets"
-_OF_CLASSES = "provisioner reclaimPolicy volumeBindingMode allowedTopologies globalDefault preemptionPolicy"
-_metadata = dict.fromkeys([*_METADATA.split(), "deletionGracePeriodSeconds", "finalizers"], Any)
-_Metadata = TypedDict("_Metadata", {**_metadata, "ownerReferences": list[_Owner] | None}, total=False)  # type: ignore[misc]
-_fields = dict.fromkeys([*_FIELDS.split(), *_OF_CLASSES.split(), "spec", "status"], Any)
-_decode = msgspec.json.Decoder(TypedDict("_Object", {**_fields, "metadata": _Metadata}, total=False)).decode  # type: ignore[operator]
-"""Omits managedFields, which are half of an object."""
 
 
 class Writes:
@@ -114,31 +94,44 @@ class Writes:
                 self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
 
     def _add_version(self, version: Version, request: facts.Request | None) -> None:
-        kind, key = version.life.resource, _key(version.life.name)
+        life = version.life
+        kind, key, old = life.resource, _key(life.name), None
         self._history.now = self.sequencer.now
-        old, is_watched = self._latest(kind, key), bool(version.streams)
-        if old is not None and version.life.uid not in ("", uid(old)):
-            old = self._remove_unseen(kind, key, old, is_watched)
-        if old is None and self._store.keys.get((kind, version.life.uid)):
+        if latest := self._store.latest[kind].get(key):
+            old = latest.write.new
+        if old is not None and life.uid not in ("", old["metadata"]["uid"]):
+            self._remove_unseen(kind, key, old, is_watched=bool(version.streams))
+            old = None
+        if old is None and (kind, life.uid) in self._store.keys:
             return  # its removal was inferred too early
-        inferred = self._inferred.pop(uid(old), None) if old else None
-        new = None if version.change == facts.DELETED else _content(version, key, old, request)
-        if new is None and version.change != facts.DELETED:
+        new = None
+        if version.change != facts.DELETED and (new := decode_version(version, key, old, request)) is None:
             self._add_without_content(version, request, old)
-        elif old is None and version.change != facts.ADDED:
+        elif old is not None:
+            self._add_change(version, request, old, new)
+        elif version.change != facts.ADDED:
             self._add_first(version, request, new)
-        elif old is not None or new is not None:
-            if inferred and new and (later := _with_effect(new, inferred)) is not new:
-                new, self._inferred[uid(new)] = later or new, inferred  # this version has come first
-            write = Write("", kind, old, new)
-            outcome = self._outcome_of(version, request, write)
-            if not is_watched and not outcome and not _is_explained(version, request, write, is_inferred=bool(inferred)):
+        else:
+            if request is None and not version.streams:
                 self._note_gap(kind, key)
-            if request or outcome or not inferred:
-                is_acknowledged = outcome is None or outcome.result != facts.UNKNOWN
-                self._add(kind, old, new, outcome.request if outcome else request, version.place, version.at, is_acknowledged)
-            else:
-                self._history.add(write._replace(revision=version.at, time=self._history.now))
+            self._add(kind, None, new, request, version.place, version.at)
+
+    def _add_change(self, version: Version, request: facts.Request | None, old: Object, new: Object | None) -> None:
+        kind, name, outcome = version.life.resource, version.life.name, None
+        inferred = self._inferred.pop(old["metadata"]["uid"], None)
+        if inferred and new and (later := _with_effect(new, inferred)) is not new:
+            new, self._inferred[uid(new)] = later or new, inferred  # this version has come first
+        if (outcomes := self.sequencer.find_outcomes(kind, name)) and (request is None or request.verb != "delete"):
+            outcome = _find_cause(Write("", kind, old, new), outcomes, has_request=request is not None)
+        if outcome is not None:
+            self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
+            return
+        if not version.streams and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
+            self._note_gap(kind, _key(name))
+        if request is None and inferred:  # it was checked when it was inferred
+            self._history.add(Write("", kind, old, new, revision=version.at, time=self._history.now))
+        else:
+            self._add(kind, old, new, request, version.place, version.at)
 
     def _add_without_content(self, version: Version, request: facts.Request | None, old: Object | None) -> None:
         """etcd's events and reduced objects only say that something has changed. A response may say what."""
@@ -169,15 +162,6 @@ class Writes:
         if request is not None or self._store.is_unknown(kind, key):
             self._store.doubt(kind, key, self._history.count)
 
-    def _outcome_of(self, version: Version, request: facts.Request | None, write: Write) -> Outcome | None:
-        """Return the response without a version whose request has made a version. An eviction also adds a condition."""
-        outcomes = self.sequencer.find_outcomes(write.kind, version.life.name)
-        if not outcomes or (request is not None and request.verb == "delete"):
-            return None
-        own = [outcome for outcome in outcomes if outcome.uid in ("", version.life.uid)]
-        fitting = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
-        return next(iter(fitting or (own if request is None else ())), None)
-
     def _add(
         self,
         kind: str,
@@ -188,29 +172,30 @@ class Writes:
         revision: int = 0,
         is_acknowledged: bool = True,
     ) -> None:
-        actor, sent = "", NO_REQUEST
-        metadata = (new or old or {})["metadata"]
-        if request is not None:
-            path = f"/{kind}/{metadata['name']}/{request.subresource}".removesuffix("/")
-            actor, sent = request.sender, Request(METHODS.get(request.verb, ""), path)
+        history, store = self._history, self._store
+        if request is None:
+            write = Write("", kind, old, new, NO_REQUEST, revision, history.now, False)
+            write = write._replace(actor=self._presume_actor(write))
+        else:
+            sent = _make_request(request.verb, request.subresource)
+            write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
             self._has_begun = True
-        write = Write(actor, kind, old, new, sent, revision, self._history.now, request is not None and is_acknowledged)
-        if not actor and write.change == BINDS and at(new, "spec", "schedulerName") == "default-scheduler":
-            write = write._replace(actor=SCHEDULER)
-        elif not actor and new is None and self._has_begun and _goes_without_request(kind):
-            write = write._replace(actor="kube-apiserver")
-        key = metadata.get("namespace", ""), metadata["name"]
-        is_unknown = self._store.is_unknown(kind, key)
-        self._history.add(write)
+        key = history.add(write).key
         if old is None:
-            self._store.note_creation(write)
-        if new is None:
-            self._inferred.pop(metadata["uid"], None)
-        if is_unknown:
-            self._store.doubt(kind, key, self._history.count)
-            self._skip(kind, actor, (write.change,))
+            store.note_creation(write)
+        elif new is None:
+            self._inferred.pop(uid(old), None)
+        if store.is_unknown(kind, key):
+            store.doubt(kind, key, history.count)
+            self._skip(kind, write.actor, (write.change,))
         else:
             self._check(write, place)
+
+    def _presume_actor(self, write: Write) -> str:
+        """Return the actor of a write that no audit log has, where only one comes into question."""
+        if write.change == BINDS and at(write.new, "spec", "schedulerName") == "default-scheduler":
+            return SCHEDULER
+        return "kube-apiserver" if write.new is None and self._has_begun and _goes_without_request(write.kind) else ""
 
     def _remove(self, life: Life) -> None:
         key = _key(life.name)
@@ -249,30 +234,6 @@ def _goes_without_request(kind: str) -> bool:
     return kind == "endpoints" or "." in kind
 
 
-def _content(version: Version, key: Key, old: Object | None, request: facts.Request | None) -> Object | None:
-    """Return the whole object of a version, or None if the logs do not have it."""
-    sighting = version.fullest
-    if sighting.form == facts.PARTIAL and sighting.content and old is not None and request is not None:
-        # The garbage collector and the namespace controller write and receive only metadata.
-        metadata = _decode(sighting.content).get("metadata", {})
-        has_same_spec = request.verb == "delete" or metadata.get("generation") == old["metadata"].get("generation")
-        return old | {"metadata": metadata} if has_same_spec and not request.subresource else None
-    if not sighting.content or sighting.form in (facts.PARTIAL, facts.REDUCED):
-        if old is None or request is None or request.replicas is None:
-            return None
-        generation = old["metadata"].get("generation", 0) + (at(old, "spec", "replicas") != request.replicas)
-        metadata = old["metadata"] | {"resourceVersion": str(version.at), "generation": generation}
-        return old | {"metadata": metadata, "spec": (old.get("spec") or {}) | {"replicas": request.replicas}}
-    value: Object = _decode(sighting.content)
-    metadata = value.setdefault("metadata", {})
-    metadata["name"], metadata["uid"] = key[1], version.life.uid
-    if key[0]:
-        metadata["namespace"] = key[0]
-    if "kind" not in value and version.life.resource in KINDS:  # the items of a list have none
-        value["kind"] = KINDS[version.life.resource].name
-    return value
-
-
 def _with_effect(value: Object, outcome: Outcome) -> Object | None:
     """Return an object after a request without a version in its response; the same object if it has that effect already."""
     if outcome.result == facts.BOUND:
@@ -288,15 +249,28 @@ def _marked(value: Object, outcome: Outcome, grace_s: int) -> Object:
     return value if is_deleted(value) else value | {"metadata": value["metadata"] | marks}
 
 
-def _is_explained(version: Version, request: facts.Request | None, write: Write, *, is_inferred: bool) -> bool:
+def _find_cause(write: Write, outcomes: Sequence[Outcome], *, has_request: bool) -> Outcome | None:
+    """Return the response without a version whose request has made a write. An eviction also adds a condition."""
+    own = [outcome for outcome in outcomes if outcome.uid in ("", uid(write.value))]
+    fitting = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
+    return next(iter(fitting if has_request else fitting or own), None)
+
+
+@cache
+def _make_request(verb: str, subresource: str) -> Request:
+    """Rules that run on logs read only the method, and the end of the path."""
+    return Request(METHODS.get(verb, ""), f"/{subresource}")
+
+
+def _is_explained(version: Version, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
     """Whether a request alone can have made a version of the one before it."""
-    old, new = write.old, write.new
-    if request is None or old is None:
-        return request is not None or is_inferred or (new is None and _goes_without_request(write.kind))
+    if request is None:
+        return is_inferred or (new is None and _goes_without_request(version.life.resource))
     if request.verb == "update" and request.expected and not is_inferred:
-        return old["metadata"].get("resourceVersion") == str(request.expected)
-    if request.verb == "delete":
+        return bool(old["metadata"].get("resourceVersion") == str(request.expected))
+    if request.verb == "delete" or new is None:
         pod = version.object
         return type(pod) is not Pod or (pod.spec.node_name, pod.status.phase) == (node_of(old), at(old, "status", "phase") or "")
-    steps = (at(new, "metadata", "generation") or 0) - (old["metadata"].get("generation") or 0)
-    return write.change not in (BINDS, DELETES) and steps <= is_inferred + (request.subresource != "status")
+    steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
+    is_same = is_deleted(old) == is_deleted(new) and (type(version.object) is not Pod or node_of(old) == node_of(new))
+    return is_same and steps <= is_inferred + (request.subresource != "status")

@@ -33,7 +33,11 @@ def at(value: Any, *path: str) -> Any:
 
 def items(value: Any, *path: str) -> list[Any]:
     """Return a nested list, which is empty if it is absent."""
-    return at(value, *path) or []
+    for field in path:
+        if not isinstance(value, dict):
+            return []
+        value = value.get(field)
+    return value or []
 
 
 def name(value: Object) -> str:
@@ -53,7 +57,8 @@ def uid(value: Object) -> str:
 
 def labels(value: Object | None) -> dict[str, str]:
     """Return the labels of an object."""
-    return at(value, "metadata", "labels") or {}
+    metadata = value.get("metadata") if value else None
+    return (metadata.get("labels") if metadata else None) or {}
 
 
 def owners(value: Object | None) -> list[Object]:
@@ -63,7 +68,7 @@ def owners(value: Object | None) -> list[Object]:
 
 def finalizers(value: Object | None) -> list[str]:
     """Return the finalizers of an object."""
-    return items(value, "metadata", "finalizers")
+    return (value["metadata"].get("finalizers") or []) if value else []
 
 
 def controller(value: Object | None) -> str:
@@ -102,7 +107,8 @@ def node_of(pod: Object | None) -> str:
 
 def has_ended(pod: Object) -> bool:
     """Whether a pod has succeeded or failed."""
-    return at(pod, "status", "phase") in ("Succeeded", "Failed")
+    status = pod.get("status")
+    return isinstance(status, dict) and status.get("phase") in ("Succeeded", "Failed")
 
 
 def is_active(pod: Object) -> bool:
@@ -157,6 +163,7 @@ def amount(quantity: str | float | None) -> Fraction:
     return Fraction(found[1]) * Fraction(10) ** int(found[2] or 0) * _FACTORS[found[3]]
 
 
+@lru_cache(maxsize=4096)
 def pods_of(limit: int | str, total: int, *, rounds_up: bool) -> int:
     """Return the number of pods that a limit allows, which may be a percentage of a total."""
     if isinstance(limit, int):

@@ -60,12 +60,14 @@ class History:
     store: Store = field(default_factory=Store)
     _versions: deque[Version] = field(default_factory=deque)
 
-    def add(self, write: Write) -> None:
+    def add(self, write: Write) -> Version:
         """Note the next write."""
         if write.kind == "nodes":
             self._note_taints(write)
         self.count += 1
-        self._versions.append(self.store.add(self.count, write))
+        version = self.store.add(self.count, write)
+        self._versions.append(version)
+        return version
 
     def note_failure(self, request: object) -> None:
         """Note that the sender of a request got no success, although its writes have taken effect."""

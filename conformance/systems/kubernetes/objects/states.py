@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence, Set
+
+from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     HOSTNAME,
@@ -14,7 +15,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     finalizers,
     has,
     has_ended,
-    is_active,
     items,
     name,
     namespace,
@@ -39,13 +39,19 @@ class Unrecorded(Exception):
     """The history cannot tell. Its argument is the kind of which objects or writes may be missing."""
 
 
-@dataclass(slots=True)
-class Version:
-    """The write with a number, and the one before it under the same name."""
+class Version(Struct, gc=False):
+    """The write with a number, and the one before it under the same name.
+
+    The object's `entries` in the indexes follow from its `traits`. An active pod is `counted` by its controller and readiness.
+    """
 
     number: int
     write: Write
+    key: Key
     previous: Version | None
+    traits: tuple[object, ...] = ()
+    entries: Set[Hashable] = frozenset()
+    counted: tuple[str, bool] | None = None
 
 
 class Store:
@@ -68,42 +74,59 @@ class Store:
 
     def add(self, number: int, write: Write) -> Version:
         """Add the next version."""
-        kind, latest, value = write.kind, self.latest[write.kind], write.value
-        key = key_of(value)
-        previous = latest.pop(key, None) if write.old is None else latest.get(key)
-        version = latest[key] = Version(number, write, previous)
-        if previous is None or write.old is None or _is_moved(write):
-            self.keys[kind, uid(value)] = key
-            for entry in _entries(kind, value):
-                self.index.setdefault(entry, {})[key] = None
-        if kind == "pods":
-            self._count(previous.write.new if previous else None, -1)
-            self._count(write.new, 1)
+        _, kind, old, new = write[:4]
+        latest, metadata = self.latest[kind], (new or old or {})["metadata"]
+        key = metadata.get("namespace", ""), metadata["name"]
+        previous = latest.pop(key, None) if old is None else latest.get(key)
+        version = latest[key] = Version(number, write, key, previous)
+        if new is not None:
+            is_running = kind == "pods" and not has_ended(new)
+            version.traits = (
+                metadata.get("uid"),
+                metadata.get("ownerReferences"),
+                node_of(new),
+                is_running or bool(metadata.get("finalizers")),
+            )
+            if previous is not None and previous.traits == version.traits:
+                version.entries = previous.entries
+            else:
+                self._index(version, new)
+            if is_running and metadata.get("deletionTimestamp") is None:
+                version.counted = controller(new), has(new, "Ready")
+        if (counted := previous.counted if previous else None) != version.counted:
+            self._count(counted, -1)
+            self._count(version.counted, 1)
         return version
 
-    def _count(self, pod: Object | None, change: int) -> None:
-        if pod and is_active(pod):
-            entry = controller(pod), has(pod, "Ready")
+    def _index(self, version: Version, value: Object) -> None:
+        self.keys[version.write.kind, uid(value)] = version.key
+        version.entries = _entries(version.write.kind, value)
+        for entry in version.entries:
+            self.index.setdefault(entry, {})[version.key] = None
+
+    def _count(self, entry: tuple[str, bool] | None, change: int) -> None:
+        if entry is not None:
             self.active[entry] += change
             if not self.active[entry]:
                 del self.active[entry]
 
     def forget(self, version: Version) -> None:
         """Forget what an object was before a version, since no state is that old any more."""
-        write, version.previous = version.write, None
-        if write.old is None or (write.new is not None and not _is_moved(write)):
+        previous, version.previous = version.previous, None
+        if previous is not None and previous.entries is version.entries:
             return
-        kind, key = write.kind, key_of(write.old)
-        later = [each.write.new for each in chain_of(self.latest[kind][key]) if each.write.new]
-        for entry in _entries(kind, write.old).difference(*[_entries(kind, value) for value in later]):
-            keys = self.index.get(entry, {})
-            keys.pop(key, None)
+        write, key = version.write, version.key
+        latest = self.latest[write.kind]
+        for entry in previous.entries - version.entries if previous else ():
+            keys = self.index[entry]
+            if not any(entry in later.entries for later in chain_of(latest[key])):
+                del keys[key]
             if not keys:
-                self.index.pop(entry, None)
+                del self.index[entry]
         if write.new is None:
-            self.keys.pop((kind, uid(write.old)), None)
-        if self.latest[kind][key] is version and write.new is None:
-            del self.latest[kind][key]
+            self.keys.pop((write.kind, uid(write.value)), None)
+            if latest[key] is version:
+                del latest[key]
 
 
 def key_of(value: Object) -> Key:
@@ -133,15 +156,6 @@ def _entries(kind: str, value: Object) -> set[Hashable]:
 
 def _is_unsettled(kind: str, value: Object) -> bool:
     return kind == "pods" and (bool(finalizers(value)) or not has_ended(value))
-
-
-def _is_moved(write: Write) -> bool:
-    """Whether an update changes the entries of its object in the indexes."""
-    old, new = write.old, write.new
-    if old is None or new is None:
-        return False
-    has_settled = has_ended(new) and _is_unsettled(write.kind, old) != _is_unsettled(write.kind, new)
-    return has_settled or owners(old) != owners(new) or node_of(old) != node_of(new)
 
 
 class Objects:

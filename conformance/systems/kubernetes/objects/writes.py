@@ -54,10 +54,10 @@ class Write(NamedTuple):
         old, new = self.old, self.new
         if old is None:
             return CREATES
+        if new is None:
+            return REMOVES if is_deleted(old) else DELETES
         if is_deleted(new) and not is_deleted(old):
             return DELETES
-        if new is None:
-            return REMOVES
         return BINDS if self.kind == "pods" and not node_of(old) and node_of(new) else UPDATES
 
     @property

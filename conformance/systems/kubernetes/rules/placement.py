@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, ItemsView, Iterable, Iterator, Sequence
 from functools import partial, reduce, wraps
 from typing import NamedTuple
 
@@ -259,11 +259,22 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
 def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
     """Yield the pods that a pod may repel, or that may repel it. The domain of a host name is taken to be one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
-    yield from _placed([other for other in cache.pods.on_node("pods", name(node)) if terms or "affinity" in other["spec"]], pod)
+    neighbours = cache.pods.on_node("pods", name(node))
+    yield from _placed(
+        [other for other in neighbours if terms or "podAntiAffinity" in (other["spec"].get("affinity") or ())], pod
+    )
     for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
-    yield from _placed(cache.pods.repelling_pods(), pod)
+    own = labels(pod).items()
+    repelling = cache.pods.repelling_pods()
+    yield from _placed([other for other in repelling if any(wanted <= own for wanted in _repelled_labels(other))], pod)
+
+
+def _repelled_labels(pod: Object) -> list[ItemsView[str, str]]:
+    """Return the labels that a pod needs at least to be repelled by another, for each term. This test is cheap."""
+    terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
+    return [(at(term, "labelSelector", "matchLabels") or {}).items() for term in terms]
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity", is_mutual=True)
