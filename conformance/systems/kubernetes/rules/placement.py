@@ -97,10 +97,8 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
             pod, present = write.value, Cache(history.objects, history.objects)
             if not _is_ours(pod, history):
                 return None
-            if node := present.find_node(pod):
-                finding = check(pod, node, present)
-            else:
-                finding = Violation("a node that exists", node_of(pod)) if rule is nodes_are_selected else None
+            node = present.find_node(pod)
+            finding = check(pod, node, present) if node else None
             if not isinstance(finding, Violation):
                 return finding
             if CLAIMS not in reads and _has_waited(pod, history):

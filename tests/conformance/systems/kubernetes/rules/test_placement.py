@@ -89,7 +89,7 @@ def test_the_scheduler_knows_its_own_bindings_and_old_ones(cluster, actor, is_ol
 def test_only_the_scheduler_must_pass_the_filters_and_only_for_its_own_pods(cluster):
     assert not cluster.bind(cluster.create("manual", nodeSelector={"disk": "ssd"}), "a", "admin")
     assert [*cluster.place("other", "a", nodeSelector={"disk": "ssd"}, schedulerName="batch")] == ["only_own_pods_are_bound"]
-    assert cluster.place("lost", "d") == {"nodes_are_selected": "expected a node that exists, got d"}
+    assert cluster.place("lost", "d") == {"gone_nodes_get_no_pods": "expected a node that exists, got the deleted d"}
 
 
 def test_a_new_cordon_may_be_unknown(cluster):
