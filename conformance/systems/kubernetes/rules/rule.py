@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -42,7 +42,7 @@ class Violation(NamedTuple):
         return False
 
 
-Finding = Violation | bool | None
+Finding = Violation | Literal[True] | None
 """True if a rule is kept, and None where it does not apply, so that a run which never tests it is noticed."""
 
 
@@ -93,7 +93,7 @@ def on(
     when: Collection[str] = (),
     reads: Collection[str] = (),
     needs: Collection[str] = (),
-    source: str = "",
+    source: str,
 ) -> Callable[[Callable[[Any, History], Finding]], Rule]:
     """Declare a rule that is checked after writes of these kinds. `source` is a URL, or a page below DOCS."""
 
@@ -107,7 +107,7 @@ def on(
     return declare
 
 
-def converged(*reads: str, needs: Collection[str] = (), source: str = "") -> Callable[[Callable[[History], Finding]], Rule]:
+def converged(*reads: str, needs: Collection[str] = (), source: str) -> Callable[[Callable[[History], Finding]], Rule]:
     """Declare a rule about objects of some kinds that is checked when the cluster has converged."""
 
     def declare(holds: Callable[[History], Finding]) -> Rule:

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated, rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, DOCS, FORBIDDEN, RESPONSE, Rule
+from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 
 LAG_S, LONGEST_LAG_S = 5.0, 60.0
 """The assumed lag of caches: usually, and after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
@@ -40,7 +40,7 @@ def rules_for_logs() -> list[Rule]:
     """Return the rules that need nothing but writes, except for guarantees that this folder checks even in logs with gaps."""
     own = {id_ for each in PROPERTIES for id_ in find_ids(each.id)}
     on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
-    return [rule for rule in on_writes if rule.id not in own and rule.source != DOCS]
+    return [rule for rule in on_writes if rule.id not in own]
 
 
 class _Suspect(NamedTuple):

@@ -20,14 +20,14 @@ SOURCES = [(AUDIT,), (AUDIT, WATCHES), (AUDIT, ETCD), (AUDIT, WATCHES, ETCD)]
 SPEC = pod_spec("1m", schedulerName="default-scheduler")
 
 
-@on("pods", by="pod-maker", when=CREATES)
+@on("pods", by="pod-maker", when=CREATES, source="pods")
 def two_pods(write, history):
     """A namespace has at most two pods."""
     count = sum(map(is_active, history.objects.all("pods", namespace(write.value))))
     return expect(count <= 2, "at most 2 pods", count)
 
 
-@on("pods", by=SCHEDULER, when=BINDS, reads="nodes")
+@on("pods", by=SCHEDULER, when=BINDS, reads="nodes", source="nodes")
 def fast_disks(write, history):
     """A pod is bound to a node with a fast disk."""
     disks = [labels(state.get("nodes", node_of(write.value))).get("disk") for state in history.recent("nodes")]

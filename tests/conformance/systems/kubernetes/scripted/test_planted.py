@@ -13,6 +13,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
 ROWS = [line.split("\t") for line in (Path(__file__).parent / "planted.tsv").read_text().splitlines()[1:]]
@@ -37,7 +38,8 @@ def row_of(rule: str) -> list[str]:
 
 def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
     whole, scenario = SCRIPTS[script](), load(f"scripted-{script}")
-    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=[found for found in whole.rules if found.id == rule]))
+    listed = [found for found in whole.rules if found.id == rule]  # A script may leave its caches less lag.
+    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [all_rules()[rule]]))
     scenario.refines, scenario.distinct = [], []
     return explore_scenario(script, scenario, Limits())
 
@@ -53,7 +55,20 @@ def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest
 
 
 def test_each_rule_has_a_mistake() -> None:
-    assert {rule.id for script in SCRIPTS.values() for rule in script().rules} <= {rule for rule, *_ in ROWS}
+    listed = {rule.id for script in SCRIPTS.values() for rule in script().rules}
+    assert listed | {*all_rules()} <= {rule for rule, *_ in ROWS}
+
+
+def test_each_rule_has_a_reason() -> None:
+    assert [rule.id for rule in all_rules().values() if not rule.sentence or not rule.reason] == []
+
+
+def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
+    listed = {rule.id for script in SCRIPTS.values() for rule in script().rules}
+    unlisted = [(rule, row_of(rule)[1]) for rule in all_rules().keys() - listed]
+    for rule, script in [("only_own_pods_are_bound", "scheduled-replicas"), *unlisted]:
+        with monkeypatch.context() as context:
+            assert with_rule_alone(rule, script, context).verdict is Verdict.HOLDS, rule
 
 
 @pytest.mark.parametrize(
