@@ -55,12 +55,14 @@ def check_file(
     invariants: Sequence[object] = (),
     rules: str | None = None,
     cache_lag_s: float | None = None,
+    scheduler_profiles: Sequence[str] = (),
 ) -> Result:
     """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
 
     With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
     `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has several.
-    `cache_lag_s` is how stale the caches of Kubernetes' components may be.
+    `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further ones of
+    kube-scheduler.
     """
 
     def recognised() -> tuple[str, Open]:
@@ -69,10 +71,10 @@ def check_file(
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
             return folder.name, partial(
-                _judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants, cache_lag_s)
+                _judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles)
             )
         row, first, blocks = _recognise(path, format_, limits)
-        keywords = _keywords(path, row, invariants, cache_lag_s)
+        keywords = _keywords(path, row, invariants, cache_lag_s, scheduler_profiles)
         if rules is not None:
             row = _with_rules(path, row, rules)
         if isinstance(row, WholeFormat):
@@ -88,14 +90,18 @@ def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
     return judged._replace(details={**judged.details, "skipped_files": skipped_in(folder, judged.files)})
 
 
-def _keywords(path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None) -> dict[str, Any]:
+def _keywords(
+    path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str]
+) -> dict[str, Any]:
     if not isinstance(row, Format) and row.takes_invariants:
-        return {"invariants": invariants, "cache_lag_s": cache_lag_s}
-    if isinstance(row, Format) and row.takes_cache_lag and not invariants:
-        return {"cache_lag_s": cache_lag_s}
-    if invariants or cache_lag_s is not None:
-        options = "--always and --eventually" if invariants else "--cache-lag"
+        return {"invariants": invariants, "cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
+    if invariants or profiles:
+        options = "--always and --eventually" if invariants else "--scheduler-profile"
         raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")
+    if isinstance(row, Format) and row.takes_cache_lag:
+        return {"cache_lag_s": cache_lag_s}
+    if cache_lag_s is not None:
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with --cache-lag, got {row.name}")
     return {}
 
 
@@ -124,6 +130,7 @@ def check_merged(
     *,
     clock_skew: float | None = None,
     cache_lag_s: float | None = None,
+    scheduler_profiles: Sequence[str] = (),
 ) -> Result:
     """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
@@ -138,7 +145,7 @@ def check_merged(
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _keywords(paths[0], row, invariants, cache_lag_s)
+        keywords = _keywords(paths[0], row, invariants, cache_lag_s, scheduler_profiles)
         if clock_skew is not None:
             if not (isinstance(row, Format) and row.takes_clock_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")

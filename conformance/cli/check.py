@@ -46,6 +46,9 @@ def _formats() -> list[str]:
     metavar="SECONDS",
     help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5, and 60 after a disturbance.",
 )
+@click.option(
+    "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
+)
 @cluster_option
 @engine_options
 def check(
@@ -59,6 +62,7 @@ def check(
     always: tuple[str, ...],
     eventually: tuple[str, ...],
     cache_lag_s: float | None,
+    profiles: tuple[str, ...],
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -86,9 +90,10 @@ def check(
         raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
     invariants = _invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
-    options["cache_lag_s"] = cache_lag_s
+    assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
+    options |= assumed
     if merge:
-        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, cache_lag_s=cache_lag_s)
+        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, **assumed)
         return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits), lines)
     if cluster is not None:
         judge = partial(_check_alone, model=model, **options)

@@ -28,6 +28,8 @@ def check(
     format_: str | None = None,
     rules: str | None = None,
     clock_skew_s: float | None = None,
+    cache_lag_s: float | None = None,
+    scheduler_profiles: Sequence[str] = (),
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
@@ -35,17 +37,19 @@ def check(
 
     The format is recognised by content. What cannot be read is `invalid`, and the message names the line. `rules` is
     "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
+    For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
     """
     from kubeproof.conformance.check import check_file, check_merged
 
     names, limits = [os.fspath(path) for path in paths], Limits(time_limit_s, memory_limit_mb)
     if not names:
         raise TypeError("check() needs a path")
+    assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": scheduler_profiles}
     if len(names) == 1 and clock_skew_s is None:
-        return outcome(Checked, check_file(names[0], format_, limits, rules=rules))
+        return outcome(Checked, check_file(names[0], format_, limits, rules=rules, **assumed))
     if rules is not None:
         raise TypeError("check() takes one path, and no clock_skew_s, with rules")
-    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s))
+    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, **assumed))
 
 
 def explore(

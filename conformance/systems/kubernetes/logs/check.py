@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malform
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Settings, rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.sources import Sources, source
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import judged, with_invariants
@@ -32,13 +32,15 @@ def judge_recordings(
     limits: Limits,
     invariants: Sequence[Invariant] = (),
     cache_lag_s: float | None = None,
+    scheduler_profiles: Sequence[str] = (),
     rules: Sequence[OfCluster] | None = None,
 ) -> Judged:
     """Check files that belong to one history. Their blocks may end inside of a line.
 
-    `cache_lag_s` replaces the assumed lag of caches, and `rules` the rules about controllers.
+    The last three arguments are the Settings of the rules about controllers.
     """
-    judge = Judge([*map(_rule_for, invariants)], rules_for_logs() if rules is None else rules, cache_lag_s)
+    settings = Settings(rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
+    judge = Judge([*map(_rule_for, invariants)], settings)
     components = ComponentLogs()
     sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
     files = Sources(sources)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
 from itertools import chain
 
@@ -33,10 +33,9 @@ from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers, Settings
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
-from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 
 Methods = list[Callable[..., None]]
 _FULLNESS = {PARTIAL: 0, REDUCED: 1}
@@ -45,14 +44,12 @@ _FULLNESS = {PARTIAL: 0, REDUCED: 1}
 class Judge:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
-    def __init__(
-        self, more_rules: Iterable[Callable[[Shared], Rule]], rules: Sequence[OfCluster], cache_lag_s: float | None
-    ) -> None:
+    def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings) -> None:
         self.context = Context(Clocks(), Streams(self._check_event), Processes(), Ordered("ended"), Audited())
         self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
-        self.controllers = Controllers(self.shared, self.context.audited, rules, cache_lag_s)
-        self._rules = [*[rule(self.shared) for rule in (*RULES, *more_rules)], self.controllers]
+        self.controllers = Controllers(self.shared, self.context.audited, settings)
+        self._rules = [rule(self.shared) for rule in RULES] + [rule(self.shared) for rule in more_rules] + [self.controllers]
         self._methods = cache(self._find_methods)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
         self._clocks, self._agenda = self.context.clocks, self.shared.agenda

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated, rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
+from kubeproof.conformance.systems.kubernetes.rules.placement import only_own_pods_are_bound
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 
 LAG_S, LONGEST_LAG_S = 5.0, 60.0
@@ -41,6 +42,14 @@ def rules_for_logs() -> list[Rule]:
     own = {id_ for each in PROPERTIES for id_ in find_ids(each.id)}
     on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
     return [rule for rule in on_writes if rule.id not in own]
+
+
+class Settings(NamedTuple):
+    """The rules to check, and what logs do not tell: the lag of caches, and the further profiles of kube-scheduler."""
+
+    rules: Sequence[Rule]
+    lag_s: float | None = None
+    profiles: Sequence[str] = ()
 
 
 class _Suspect(NamedTuple):
@@ -70,13 +79,16 @@ class Controllers(of_logs.Rule):
     `hazards` are the writes that break a rule while a former leader is still active, which Kubernetes allows.
     """
 
-    def __init__(self, shared: of_logs.Shared, audited: Audited, rules: Sequence[Rule], lag_s: float | None) -> None:
+    def __init__(self, shared: of_logs.Shared, audited: Audited, settings: Settings) -> None:
         super().__init__(shared)
+        rules, lag_s, profiles = settings
         self.rules, self.unchecked = rules, dict[str, str]()
         self.hazards: list[tuple[str, str, int]] = []
         self._audited, self._lag_s, self._checker = audited, lag_s, Checker(rules)
         self._store = RecordedStore(audited)
-        self._cluster = History(skew_s=CLOCKS_DIFFER_S, store=self._store)
+        self._cluster = History(
+            flags=Flags(scheduler_names=("default-scheduler", *profiles)), skew_s=CLOCKS_DIFFER_S, store=self._store
+        )
         self._writes = Writes(self.history, self._cluster, self._check, self._skip)
         self._tallies = {rule.id: _Tally() for rule in rules}
         self._renewed: dict[str, float] = {}
@@ -196,6 +208,8 @@ class Controllers(of_logs.Rule):
             self.findings.obstacles.setdefault(rule.id, f"the logs lack writes of {lacking} to tell whether {suspect.sentence}")
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
+            if rule is only_own_pods_are_bound:
+                justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             self.violated(rule.id, suspect.sentence, (suspect.place, justifies))
 
     def _has_former_leader(self, suspect: _Suspect) -> bool:

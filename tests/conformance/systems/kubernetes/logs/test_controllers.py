@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+import kubeproof
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
@@ -170,3 +171,13 @@ def test_an_object_that_a_rule_cannot_read_is_no_pass():
     logs.write("admin", "nodes", "/a", metadata={"labels": ["ssd"]})
     logs.bind(BINDER, "team/a", "a")
     assert "invalid" in check(ended(logs)).not_judged["fast_disks"]
+
+
+@pytest.mark.parametrize(("profiles", "expected"), [((), "violated"), (("packing",), "holds")])
+def test_the_user_names_the_profiles_of_the_scheduler(profiles, expected, tmp_path):
+    logs = cluster()
+    logs.write("admin", "pods", "team/a", spec=SPEC | {"schedulerName": "packing"})
+    logs.bind(BINDER, "team/a", "a")
+    found = kubeproof.check(ended(logs).save(tmp_path), scheduler_profiles=profiles)
+    assert found.properties["only_own_pods_are_bound"] == expected
+    assert ("--scheduler-profile" in found.text) == (expected == "violated")
