@@ -22,14 +22,15 @@ SKIPPED_MAX = 10
 _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
 
 # Integers in the details of a result that are not amounts.
-_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed"})
+_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "cache_lag_s"})
 
 _LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal", "commit": "entries committed"}
 _SINGULAR = {"entries committed": "entry committed"} | {
     each: each[:-1] for each in ("states", "steps", "events", "tests", "elections")
 }
 
-HAZARDS_SHOWN = 3
+UNCHECKED_MAX, SHOWN_MAX = 30, 5
+"""So many unchecked properties are named, and so many hazards or properties of an audit rule."""
 
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
@@ -121,13 +122,19 @@ def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     """The result for people, with the properties that were not checked; --json says why."""
     lines = lines_for_people(result, all_violations=all_violations)
     if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
-        lines.append(f"          not checked: {printable(', '.join(not_judged))}")
-    for hazard in cast(Sequence[Mapping[str, Any]], result.details.get("former_leaders", ()))[:HAZARDS_SHOWN]:
+        lines.append(f"          not checked: {printable(_name_some([*not_judged], UNCHECKED_MAX))}")
+    if (lag_s := result.details.get("cache_lag_s")) is not None:
+        lines.append(f"          assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
+    for hazard in cast(Sequence[Mapping[str, Any]], result.details.get("former_leaders", ()))[:SHOWN_MAX]:
         [line] = hazard["evidence"]
         lines.append(printable(f"          hazard: {line['file']}:{line['line']}: {hazard['property']}: {hazard['message']}"))
     for rule, names in cast(Mapping[str, Sequence[str]], result.details.get("audit_rules", {})).items():
-        lines.append(f"          audit rule for {', '.join(names)}: {rule}")
+        lines.append(f"          audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
     return lines
+
+
+def _name_some(names: Sequence[str], most: int) -> str:
+    return ", ".join(names[:most]) + (f" and {len(names) - most} more (--json)" if len(names) > most else "")
 
 
 def printable(text: str) -> str:

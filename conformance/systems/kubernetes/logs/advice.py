@@ -27,7 +27,8 @@ _ADVICE = {
         "Find the cause of the pause, or raise --node-monitor-grace-period."
     ),
     "quota_never_exceeded": (
-        "Kubernetes allows this while a new quota is first computed. Otherwise check that the ResourceQuota plugin is enabled."
+        "Kubernetes allows this while a quota is computed: a recount can erase a fresh reservation. "
+        "If it recurs, check that the ResourceQuota plugin is enabled."
     ),
     "revision_not_reused": (
         "Kubernetes does not allow this. Restart all components, and restore with etcdutl --bump-revision --mark-compacted."

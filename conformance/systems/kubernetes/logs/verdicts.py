@@ -59,6 +59,7 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     rules |= rules_for_controllers(
         [rule for rule in unchecked if files.have_audit_log or controllers.has_skipped(rule)], with_bodies
     )
+    is_assumed = any(rule.id in found.properties for rule in controllers.rules)
     hazards = [
         {
             "property": id_,
@@ -69,7 +70,13 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     ]
     return found._replace(
         violations=[each._replace(advice=advice_on(each.property)) for each in found.violations],
-        details={"leaders": leaders, "incident": timeline.as_json(), "audit_rules": rules, "former_leaders": hazards},
+        details={
+            "leaders": leaders,
+            "incident": timeline.as_json(),
+            "audit_rules": rules,
+            "former_leaders": hazards,
+            "cache_lag_s": controllers.lag_s if is_assumed else None,
+        },
     )
 
 
