@@ -7,17 +7,25 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import SUBJECTS
+from kubeproof.conformance.operators.harness.cluster import RULES as IN_OPERATOR_TESTS
 from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
+from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
+from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
 from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
 from tools.manual.scenarios import CHECKED, all_scenarios
 
 EXPLORED = {"scripted": "explore scripted-...", "control-plane": "explore cluster-...", "failover": "explore failover"}
+
+ONLY_SIMULATED = {
+    "rejected_leaders_look": "A leader whose renewal is rejected reads its Lease before it tries again.",
+    "stopped_leaders_release": "A leader that is told to stop tries to release its Lease.",
+}
 
 
 class Check(NamedTuple):
@@ -32,9 +40,10 @@ class Check(NamedTuple):
 
 def find_checks() -> Iterator[Check]:
     """Yield the checks of all commands. Those with the most general sentence come first."""
-    on_logs = {rule.id for rule in rules_for_logs()}
     for rule in all_rules().values():
-        yield Check(rule.id, "check" if rule.id in on_logs else "", rule.sentence, f"[source]({rule.source})", rule.reason)
+        yield Check(rule.id, "", rule.sentence, f"[source]({rule.source})", rule.reason)
+    for command, rules in (("check", rules_for_logs()), ("simulate cluster", SIMULATED), ("operator", IN_OPERATOR_TESTS.rules)):
+        yield from (Check(rule.id, command) for rule in rules)
     for each in PROPERTIES:
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
         yield Check(each.id, "check", each.sentence, source, advice_on(each.id))
@@ -47,6 +56,8 @@ def find_checks() -> Iterator[Check]:
             model = scenario.model()
             for explored in (each for kind in CHECKED for each in getattr(model, kind)):
                 yield Check(explored.id, EXPLORED[scenario.system], explored.sentence)
+    for name in NEEDS:
+        yield Check(name, "simulate cluster", ONLY_SIMULATED.get(name, ""))
     for name, hazard in HAZARDS.items():
         yield Check(name, EXPLORED["failover"], f"A hazard: {hazard.sentence}", advice=f"Prevention: {hazard.prevention}.")
 

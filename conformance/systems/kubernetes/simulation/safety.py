@@ -23,6 +23,7 @@ from kubeproof.impl.store.mvcc import Store
 from kubeproof.impl.store.records import Event, EventType, KeyValue, is_tombstone
 from kubeproof.impl.store.requests import PutRequest, TxnRequest
 
+RULES = rules_with(CLOUD, FLAGS, BODIES, REFERENCE)
 LAG_S = 60
 """No fault delays a cache for longer."""
 FRESH_S, CLOUD_LAG_S = 11, 31
@@ -36,7 +37,7 @@ class Safety:
         schedulers = tuple(profile.scheduler_name for profile in cluster.options.flags.scheduler.profiles)
         flags = Flags(cluster.options.times.silence_s, POD_ADDRESSES, schedulers)
         self.history = History(cluster.options.begin_s, Cloud(), flags=flags, skew_s=TIMEOUT_S)
-        self.checker = Checker(rules_with(CLOUD, FLAGS, BODIES, REFERENCE))
+        self.checker = Checker(RULES)
         self.checked: set[str] = set()
         self.violations: dict[str, Broken] = {}
         self.revision = 1
