@@ -94,7 +94,7 @@ def check(
     options |= assumed
     if merge:
         merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, **assumed)
-        return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits), lines)
+        return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:
         judge = partial(_check_alone, model=model, **options)
         return report.judge("check", paths, judge, lines, cluster)

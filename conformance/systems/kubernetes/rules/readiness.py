@@ -138,7 +138,8 @@ def _list_ready_endpoints(objects: Objects, service: Object, family: str) -> lis
 def endpoints_are_ready_pods(history: History) -> Finding:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
     Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
-    objects, finding = history.objects, None
+    objects = history.objects
+    finding: Finding = None
     for service in objects.all("services"):
         spec, endpoints = service["spec"], objects.get("endpoints", name(service), namespace(service))
         if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
