@@ -51,7 +51,8 @@ class Sequencer:
         self._by_name: dict[tuple[str, str], list[Outcome]] = {}
         self._responded = 0.0
         """The time until which all responses were taken."""
-        self._revision = 0
+        self._previous = self._revision = 0
+        """The revisions of the two versions between which responses are being placed."""
 
     def pass_write(self, request: Request) -> None:
         """A request has certainly made the next version."""
@@ -114,6 +115,7 @@ class Sequencer:
     def _add_next(self) -> None:
         waiting = self._waiting.popleft()
         version, time = waiting.version, waiting.time
+        self._previous = self._revision or version.at
         self._revision = version.at
         if waiting.request is None:
             outcomes = self.find_outcomes(version.life.resource, version.life.name)
@@ -131,7 +133,7 @@ class Sequencer:
         while self._outcomes and self._outcomes[0][0] < time:
             due, number, outcome = heappop(self._outcomes)
             if due == outcome.request.began:
-                if self._logs.coverage.covers(outcome.resource, outcome.name, self._revision - 1, self._revision + 1):
+                if self._logs.coverage.covers(outcome.resource, outcome.name, self._previous - 1, self._revision + 1):
                     heappush(self._outcomes, (outcome.ended + CLOCKS_DIFFER_S, number, outcome))  # its version comes until then
                     continue
                 self.now = max(self.now, due)
