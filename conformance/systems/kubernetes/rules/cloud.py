@@ -117,7 +117,9 @@ def routes_lead_to_their_nodes(history: History) -> Finding:
     """The routes for pods are exactly those to the ranges of the nodes. Otherwise packets are lost, or routes leak."""
     routes = {(route.node, route.cidr) for route in history.cloud.state.resources.routes if _is_for_pods(route.cidr, history)}
     wanted = {(name(node), cidr) for node in history.objects.all("nodes") for cidr in items(node, "spec", "podCIDRs")}
-    return expect(routes == wanted, f"the routes {sorted(wanted - routes)}", sorted(routes - wanted))
+    # If users have given two nodes the same range, only one of them can have its route.
+    is_complete = routes <= wanted and {cidr for _, cidr in routes} == {cidr for _, cidr in wanted}
+    return expect(is_complete, f"the routes {sorted(wanted - routes)}", sorted(routes - wanted))
 
 
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=CLOUD, source=INSTANCES)
@@ -152,10 +154,10 @@ def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Fin
     return expect(got in facts, f"the ID and the zone of its instance, {sorted(facts)}", got)
 
 
-@converged("nodes", needs=CLOUD, source=INSTANCES)
+@converged("nodes", needs=(CLOUD, SCRIPT), source=INSTANCES)
 def stopped_instances_have_a_taint(history: History) -> Finding:
-    """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down. Otherwise a stopped machine
-    gets pods, or a running one gets none."""
+    """A node has the taint of a shutdown exactly if it is not ready and its instance is shut down, unless that has restarted.
+    Otherwise a stopped machine gets pods, or a running one gets none."""
     stopped = [instance.provider_id for instance in history.cloud.state.resources.instances if instance.is_shut_down]
     for node in history.objects.all("nodes"):
         is_stopped = at(node, "spec", "providerID") in stopped and not has(node, "Ready")
