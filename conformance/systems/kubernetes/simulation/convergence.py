@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -24,11 +24,14 @@ from kubeproof.impl.control_plane.cluster import Cluster
 
 ALL = b"\0"
 OBJECTS = f"{PREFIX}/".encode()
-NOT_AWAITED = "namespaces_are_furnished"
-"""A run ends when deleted namespaces are empty. Their controller may remove them many seconds later."""
+AWAITED = (
+    *("replicas_are_reached", "rollouts_complete", "ordinals_are_complete", "garbage_is_collected"),
+    *("endpoints_are_ready_pods", "services_have_their_balancer", "quotas_show_the_usage"),
+)
+"""The rules that must hold before a Run ends. Others may take longer, so that a new rule changes no Run."""
 
 
-def problems(safety: Safety, cluster: Cluster) -> Iterator[str]:
+def problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[str]:
     """Yield what is not as it should be, if anything."""
     safety.catch_up()
     objects = safety.history.objects
@@ -36,10 +39,11 @@ def problems(safety: Safety, cluster: Cluster) -> Iterator[str]:
     yield from _machines(objects, cluster)
     yield from _workloads(objects)
     is_miscounted = any(request.method == "POST" for request in safety.unknown)
-    for id_, finding in safety.checker.check_event(CONVERGED, None, safety.history).items():
-        # A creation without a response stays counted until the quota's next resync, which comes after the run.
-        if is_violated(finding) and id_ != NOT_AWAITED and not (is_miscounted and id_ == "quotas_show_the_usage"):
-            yield f"{describe(finding)} ({id_})"
+    for rule in safety.checker.rules:
+        if is_miscounted and rule.id == "quotas_show_the_usage":
+            continue  # A creation without a response stays counted until the quota's next resync, which comes after the run.
+        if CONVERGED in rule.kinds and rule.id in rules and is_violated(finding := rule.holds(None, safety.history)):
+            yield f"{describe(finding)} ({rule.id})"
     yield from _members(cluster)
 
 

@@ -26,6 +26,8 @@ class Recording:
     def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
         """Without `is_judged` the Run is only written to the file: that of a server may be long."""
         self.requests = 0
+        self.has_ended = False
+        """Whether the Run is complete. The cluster may go on, until its periodic controllers have converged, too."""
         self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
         self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
         self._world, self._begin_s = world, float(options.get("begin_s", BEGIN_S))
@@ -50,6 +52,8 @@ class Recording:
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""
+        if self.has_ended:
+            return
         self.requests += 1
         now = self._begin_s + self._world.now_ms / 1000
         if not call.request.query.get("watch"):
@@ -69,4 +73,5 @@ class Recording:
         self.note("fault", "environment", {"name": name, "where": where, "seconds": seconds})
 
     def _write(self, action: str, actor: str, args: dict[str, Any] | None) -> None:
-        self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))
+        if not self.has_ended:
+            self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))

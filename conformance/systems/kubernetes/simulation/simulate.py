@@ -14,6 +14,7 @@ from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Broken
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
@@ -178,8 +179,11 @@ class _Simulation:
             self._pass(STEP_S)
             problem = next(problems(self._safety, self._cluster), None)
             rest = 0 if problem else rest + STEP_S
-            if rest > REST_S:
-                return None
+            self._recording.has_ended |= rest > REST_S
+            if self._recording.has_ended:
+                problem = next(problems(self._safety, self._cluster, all_rules()), None)
+                if problem is None:
+                    return None
         return f"{CONVERGED_WITHIN_S} s after the last fault {problem}"
 
     def _begin(self, name: str, people: People) -> None:

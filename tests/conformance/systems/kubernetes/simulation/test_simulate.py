@@ -9,6 +9,7 @@ from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_from, plan_of
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
+from kubeproof.impl.cloud.calls import CreateRoute
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 
@@ -26,6 +27,15 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     assert outcome.verdict is Verdict.HOLDS, outcome
     assert {"room_on_nodes", "unique_pod_cidr", "bind_within_capacity"} <= outcome.details["properties"].keys()
     assert outcome.details["not_judged"]["updates_kept"] == "no workload `scripts`"
+
+
+@pytest.mark.slow
+def test_a_rule_that_is_not_awaited_must_hold_after_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    correct = run(15)
+    monkeypatch.setattr(CreateRoute, "change", lambda _, resources: resources)
+    wrong = run(15)
+    assert (correct.verdict, wrong.property) == (Verdict.HOLDS, "convergence")
+    assert "routes_lead_to_their_nodes" in wrong.message
 
 
 @pytest.mark.slow
