@@ -26,6 +26,9 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluste
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
+IN_MEMORY = 64 << 20
+"""The bytes of sightings that do not wait on disk. The history, which takes them over, keeps as much of a long log."""
+
 
 def judge_recordings(
     recordings: Iterable[Recording],
@@ -68,7 +71,7 @@ def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
 
 def _take_all(judge: Judge, files: Sources, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
-    versioned, timed = Ordered[Sighting | Listing]("at"), Ordered[Outcome]("ended")
+    versioned, timed = Ordered[Sighting | Listing]("at", IN_MEMORY), Ordered[Outcome]("ended")
     for facts in files.facts(judge.context):
         versioned.add([fact for fact in facts if not isinstance(fact, Outcome)])
         timed.add([fact for fact in facts if type(fact) is Outcome])

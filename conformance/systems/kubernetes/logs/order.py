@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
-from io import BytesIO
+from contextlib import nullcontext
+from functools import partial
+from io import SEEK_END
 from operator import attrgetter
 from tempfile import TemporaryFile
 from typing import IO, Any, Generic, TypeVar
@@ -13,70 +15,70 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
 
-IN_MEMORY = 16 << 20
-"""The bytes of encoded facts that are sorted in memory."""
+RUN_BYTES = 16 << 20
+"""Facts of this size are sorted in memory and written together."""
+FACT_BYTES = 800
+"""The size of the Python objects of a fact, without its bodies."""
 BATCH = 200
 """Facts that are written and read at a time."""
-ARRAY = b"\xdc"
-"""Begins an array in MessagePack; its length follows in two bytes."""
 
 AnyFact = TypeVar("AnyFact", bound=Fact)
 Key = Callable[[Any], Any]
+Loader = Callable[[], list[Any]]
+"""Returns a batch."""
 
 
 class Ordered(Generic[AnyFact]):
     """Takes facts in any order, and returns them in that of a field, once; equal ones in the order in which they were added.
 
-    They are returned in lists, since there are many of them. They wait in encoded form: a fact is a dozen Python objects, which
-    are much faster to free while the processor still has them in its cache.
+    They are returned in lists, since there are many of them. The first ones, of `in_memory` bytes, are never written.
     """
 
-    def __init__(self, field: str, in_memory: int = IN_MEMORY) -> None:
+    def __init__(self, field: str, in_memory: int = RUN_BYTES) -> None:
         self._key = attrgetter(field)
-        self._in_memory, self._size = in_memory, 0
-        self._keys: list[Any] = []
-        self._encoded: list[bytes] = []
+        self._capacity, self._run_bytes = in_memory, min(in_memory, RUN_BYTES)
+        self._facts: list[AnyFact] = []
         self._runs: list[_Run] = []
         self._file: IO[bytes] | None = None
 
     def add(self, facts: Sequence[AnyFact]) -> None:
         """Add some facts."""
-        encoded = list(map(_encode, facts))
-        self._keys += map(self._key, facts)
-        self._encoded += encoded
-        self._size += sum(map(len, encoded))
-        if self._size >= self._in_memory:
-            self._file = self._file or TemporaryFile(prefix="kubeproof-")  # noqa: SIM115 - it is removed with this object
-            self._save(self._file)
+        self._facts += facts
+        self._capacity -= FACT_BYTES * len(facts)
+        self._capacity -= sum([len(getattr(fact, "content", b"")) + len(getattr(fact, "sent", b"")) for fact in facts])
+        if self._capacity <= 0:
+            self._end_run()
 
     def __iter__(self) -> Iterator[list[AnyFact]]:
-        with self._file or BytesIO() as file:
-            if self._keys:
-                self._save(file)
+        if self._facts:
+            self._end_run()
+        with self._file or nullcontext():
             yield from _merged(self._runs, self._key)
 
-    def _save(self, file: IO[bytes]) -> None:
-        order = sorted(range(len(self._keys)), key=self._keys.__getitem__)
-        encoded = [self._encoded[index] for index in order]
-        self._runs.append(_Run(len(self._runs), self._keys[order[0]], encoded, self._key, file))
-        self._keys, self._encoded, self._size = [], [], 0
+    def _end_run(self) -> None:
+        facts = sorted(self._facts, key=self._key)
+        batches = [facts[begin : begin + BATCH] for begin in range(0, len(facts), BATCH)]
+        loaders = [self._write(batch) if self._runs else batch.copy for batch in batches]
+        self._runs.append(_Run(len(self._runs), self._key(facts[0]), self._key, loaders))
+        self._facts, self._capacity = [], self._run_bytes
+
+    def _write(self, batch: list[AnyFact]) -> Loader:
+        self._file = self._file or TemporaryFile(prefix="kubeproof-")  # noqa: SIM115 - it is removed with this object
+        offset = self._file.seek(0, SEEK_END)
+        return partial(_read, self._file, offset, self._file.write(_encode(batch)))
 
 
 class _Run:
-    """Sorted facts in a file. `facts` are those that are read and not merged yet, and `first` is the key of the first one."""
+    """Sorted facts. `facts` are those that are read and not merged yet, and `first` is the key of the first one."""
 
-    def __init__(self, number: int, first: Any, encoded: list[bytes], key: Key, file: IO[bytes]) -> None:
-        self.number, self.first, self._key, self._file = number, first, key, file
+    def __init__(self, number: int, first: Any, key: Key, loaders: list[Loader]) -> None:
+        self.number, self.first, self._key = number, first, key
         self.facts: list[Any] = []
-        self._places = []
-        for begin in range(0, len(encoded), BATCH):
-            batch, place = encoded[begin : begin + BATCH], file.seek(0, 2)
-            self._places.append((place, file.write(b"".join([ARRAY, len(batch).to_bytes(2), *batch]))))
-        self._places.reverse()
+        self._loaders = loaders[::-1]
 
     @property
     def is_read(self) -> bool:
-        return not self._places
+        return not self._loaders
 
     @property
     def last(self) -> Any:
@@ -84,10 +86,8 @@ class _Run:
 
     def read(self) -> None:
         """Read the next facts, if there are any."""
-        if self._places:
-            place, size = self._places.pop()
-            self._file.seek(place)
-            self.facts += _decode(self._file.read(size))
+        if self._loaders:
+            self.facts += self._loaders.pop()()
 
     def taken(self, end: Any) -> list[Any]:
         """Remove the facts before `end`, or all."""
@@ -98,6 +98,11 @@ class _Run:
 
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(list[Fact]).decode
+
+
+def _read(file: IO[bytes], offset: int, size: int) -> list[Fact]:
+    file.seek(offset)
+    return _decode(file.read(size))
 
 
 def _merged(runs: list[_Run], key: Key) -> Iterator[list[Any]]:
