@@ -14,6 +14,8 @@ from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
 SHOWN = 60
 """The number of characters of a value that a message repeats."""
 _KIND = re.compile(rb'\{"kind":"[^"]*","apiVersion":"[^"]*",')
+_PARTIAL_KIND = b'{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1",'
+_ONLY_METADATA = _PARTIAL_KIND + b'"metadata":{'
 _EMPTY: tuple[Any, ...] = (None, {}, [])
 """Encoders differ in whether they write these."""
 
@@ -40,7 +42,7 @@ class Difference(NamedTuple):
 
 def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
     """The fields in which two sightings of a version differ."""
-    if (kind := _KIND.match(first)) and first[kind.end() :] == second[1:]:  # an item of a list only lacks its kind
+    if _is_part(first, second) or _is_part(second, first):
         return
     one, other = _comparable(first), _comparable(second)
     if first_form != second_form and REDUCED in (first_form, second_form):
@@ -51,6 +53,16 @@ def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> I
         one, other = ({"metadata": {**each["metadata"], "annotations": None}} for each in (one, other))
     if _canonical(one) != _canonical(other):
         yield from differences((), one, other)
+
+
+def _is_part(part: bytes, whole: bytes) -> bool:
+    """Whether the bytes alone prove that one is the other as an item of a list, which lacks its kind, or as its metadata."""
+    kind = _KIND.match(whole)
+    if kind is None:
+        return False
+    if part.startswith(_ONLY_METADATA):
+        return whole.startswith(part[len(_PARTIAL_KIND) : -1], kind.end())
+    return whole[kind.end() :] == part[1:]
 
 
 def _comparable(content: bytes) -> dict[str, Any]:
