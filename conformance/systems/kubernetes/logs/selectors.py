@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from functools import lru_cache
+from typing import Any, TypedDict
 
 import msgspec
 
@@ -17,9 +18,20 @@ _TEXT_FIELDS = frozenset({"metadata.name", "metadata.namespace", "spec.nodeName"
 """Other selectable fields are not plain texts at the path of their name."""
 
 
+class _Labels(TypedDict, total=False):
+    labels: Any
+
+
+class _Labelled(TypedDict, total=False):
+    metadata: _Labels | None
+
+
+_decode_labels = msgspec.json.Decoder(_Labelled).decode
+
+
 def matches(content: bytes, labels: str, fields: str) -> bool | None:
     """Whether both selectors match an object; None if that depends on a term that is not understood."""
-    value = msgspec.json.decode(content)
+    value = msgspec.json.decode(content) if fields else _decode_labels(content)
     own = at(value, "metadata", "labels")
     results = [meets(term, own if isinstance(own, dict) else {}) if term else None for term in _read(labels)]
     for term in _read(fields):
