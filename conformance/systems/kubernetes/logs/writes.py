@@ -32,7 +32,13 @@ UNREAD = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 _DELETION = DELETES, REMOVES
-_CHANGES = {"create": (CREATES,), "binding": (BINDS,), "eviction": _DELETION, "delete": _DELETION, "deletecollection": _DELETION}
+_CHANGES = {
+    "create": (CREATES,),
+    "binding": (BINDS,),
+    "eviction": (UPDATES, *_DELETION),
+    "delete": _DELETION,
+    "deletecollection": _DELETION,
+}
 _EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION}
 
 
@@ -213,7 +219,7 @@ class Writes:
         if request is None:
             self._skip(kind, "", (CREATES, BINDS, UPDATES, DELETES, REMOVES))
         else:
-            self._skip(kind, request.sender, _CHANGES.get(request.subresource or request.verb, (UPDATES,)))
+            self._skip(kind, request.sender, _find_changes(request))
 
     def _note_gap(self, kind: str, key: Key) -> None:
         self.lacks_requests |= self._has_begun and not self._store.is_unknown(kind, key)
@@ -250,10 +256,17 @@ def _marked(value: Object, outcome: Outcome, grace_s: int) -> Object:
 
 
 def _find_cause(write: Write, outcomes: Sequence[Outcome], *, has_request: bool) -> Outcome | None:
-    """Return the response without a version whose request has made a write. An eviction also adds a condition."""
+    """Return the response without a version whose request has made a write."""
     own = [outcome for outcome in outcomes if outcome.uid in ("", uid(write.value))]
-    fitting = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
-    return next(iter(fitting if has_request else fitting or own), None)
+    causes = [outcome for outcome in own if write.change in _EFFECTS.get(outcome.result, ())]
+    if not has_request:
+        causes += [outcome for outcome in own if write.change in _find_changes(outcome.request)]
+    return causes[0] if causes else None
+
+
+def _find_changes(request: facts.Request) -> Sequence[str]:
+    """Return the changes that a request may make."""
+    return _CHANGES.get(request.subresource or request.verb, (UPDATES,))
 
 
 @cache

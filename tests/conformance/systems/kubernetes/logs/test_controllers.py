@@ -181,3 +181,14 @@ def test_the_user_names_the_profiles_of_the_scheduler(profiles, expected, tmp_pa
     found = kubeproof.check(ended(logs).save(tmp_path), scheduler_profiles=profiles)
     assert found.properties["only_own_pods_are_bound"] == expected
     assert ("--scheduler-profile" in found.text) == (expected == "violated")
+
+
+def test_a_binding_with_an_unknown_outcome_explains_no_deletion(tmp_path):
+    logs = cluster("a")
+    logs.bind(BINDER, "team/a", "a")
+    logs.audit[-1]["responseStatus"]["code"] = 504
+    logs.now -= STEP_S - 1
+    logs.delete("admin", "pods", "team/a")
+    del logs.audit[-1]
+    logs.now -= STEP_S - 1
+    assert kubeproof.check(ended(logs).save(tmp_path)).holds
