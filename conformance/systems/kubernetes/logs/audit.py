@@ -249,11 +249,12 @@ class AuditReader:
         clock, back = self._clock, self._clock.latest - ended
         if back < 0:
             self._quiet_since, clock.latest = clock.latest, ended
+            clock.earliest = clock.earliest or ended
         elif back <= CLOCKS_DIFFER_S:
             clock.disorder = max(clock.disorder, back)
         elif self._clocks_seen < CLOCKS:
             self._begin_clock()
-            self._clock.latest = ended
+            self._clock.earliest = self._clock.latest = ended
         else:
             clock.is_one, clock.is_mixed = False, True
 

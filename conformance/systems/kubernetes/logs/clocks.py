@@ -43,6 +43,7 @@ class Clock:
     is_one: bool = False
     is_mixed: bool = False
     disorder: float = 0.0
+    earliest: float = 0.0
     latest: float = 0.0
     restarts: list[float] = field(default_factory=list)
     """For each process of an API server, the time of the last line before it."""
@@ -179,6 +180,14 @@ class Clocks:
         request, after, before, is_trusting = window
         pairs = ((after, request), (request, before))
         return all(self.precedes(first, second, is_trusting=is_trusting) for first, second in pairs if first and second)
+
+    def find_common_time(self) -> tuple[float, float]:
+        """Return from when until when the most audit logs run at the same time. Rotated files follow each other."""
+        spans = [(clock.earliest, clock.latest) for clock in self.all if clock.earliest]
+        counts = {time: sum(begin <= time <= end for begin, end in spans) for span in spans for time in span}
+        most = max(counts.values(), default=0)
+        times = [time for time, count in counts.items() if count == most]
+        return min(times, default=0.0), max(times, default=0.0)
 
     def is_near_crash(self, request: Request) -> bool:
         """Whether an API server ended at about that time. The requests that it was serving are in no log."""

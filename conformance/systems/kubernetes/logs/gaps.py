@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
+from functools import cached_property
 from math import inf
 
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, OF, ON, Key, Store, Unrecorded, Version
@@ -56,6 +58,13 @@ class RecordedStore(Store):
         elif key not in self.latest[kind]:
             self._unindexed[kind].add(key)
 
+    def doubt_all(self) -> None:
+        """All that only audit logs have told is unknown."""
+        self._created.clear()
+        for kind in self.latest.keys() - self.listed:
+            for key in [key for key, version in self.latest[kind].items() if version.write.new]:
+                self.doubt(kind, key)
+
     def is_unknown(self, kind: str, key: Key) -> bool:
         """Whether the latest version of an object is unknown."""
         return self._uncertain[kind].get(key) == inf
@@ -86,3 +95,41 @@ class RecordedStore(Store):
             self._created.discard((OF, uid(write.value)))
             if write.kind in _INDEXES:
                 self._created.discard((_INDEXES[write.kind], name(write.value)))
+
+
+class Completeness:
+    """The revisions between which audit logs are taken to have every request, until an object changes without one.
+
+    The logs of several API servers begin and end at different times. A gap outside their common time tells nothing about that.
+    """
+
+    def __init__(self, clocks: Clocks, store: RecordedStore) -> None:
+        self._clocks, self._store = clocks, store
+        self._first: float = 0
+        self._last: float = inf
+        self._last_common = 0
+
+    @cached_property
+    def _common_time(self) -> tuple[float, float]:
+        return self._clocks.find_common_time()
+
+    def pass_version(self, revision: int, now: float) -> None:
+        """The next version is added."""
+        begin, end = self._common_time
+        if now < end:
+            self._last_common = revision
+        if self._first == inf and now > begin:
+            self._first = revision
+            self._store.doubt_all()
+
+    def note_gap(self, now: float) -> None:
+        """An object has changed without a request."""
+        begin, end = self._common_time
+        if now <= begin:
+            self._first = inf
+        else:
+            self._last = min(self._last, self._last_common if now >= end else 0)
+
+    def spans(self, first: int, last: int) -> bool:
+        """Whether the audit logs have every request between two revisions."""
+        return self._first <= first and last <= self._last

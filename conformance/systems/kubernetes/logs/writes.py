@@ -9,7 +9,7 @@ from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
 from kubeproof.conformance.systems.kubernetes.logs.decoding import decode_version
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.gaps import Completeness, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, KINDS, Pod
 from kubeproof.conformance.systems.kubernetes.logs.sequence import Sequencer
@@ -46,7 +46,6 @@ class Writes:
     """Adds writes to a history, and gives each to `check` with its line.
 
     `skip` gets the kind, the actor and the possible changes of a write whose object is unknown.
-    `lacks_requests` is set if the audit logs prove to be incomplete, as if that of one API server is missing.
     """
 
     def __init__(
@@ -58,7 +57,7 @@ class Writes:
     ) -> None:
         assert isinstance(history.store, RecordedStore)
         self._logs, self._history, self._store, self._check, self._skip = logs, history, history.store, check, skip
-        self.lacks_requests = False
+        self.completeness = Completeness(logs.clocks, history.store)
         self.sequencer = Sequencer(logs, self._add_version, self._infer)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
@@ -103,6 +102,7 @@ class Writes:
         life = version.life
         kind, key, old = life.resource, _key(life.name), None
         self._history.now = self.sequencer.now
+        self.completeness.pass_version(version.at, self.sequencer.now)
         if latest := self._store.latest[kind].get(key):
             old = latest.write.new
         if old is not None and life.uid not in ("", old["metadata"]["uid"]):
@@ -222,7 +222,8 @@ class Writes:
             self._skip(kind, request.sender, _find_changes(request))
 
     def _note_gap(self, kind: str, key: Key) -> None:
-        self.lacks_requests |= self._has_begun and not self._store.is_unknown(kind, key)
+        if self._has_begun and not self._store.is_unknown(kind, key):
+            self.completeness.note_gap(self._history.now)
         self._store.doubt(kind, key, self._history.count + 1)
 
     def _latest(self, kind: str, key: Key) -> Object | None:

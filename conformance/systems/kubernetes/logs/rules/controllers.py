@@ -224,7 +224,7 @@ class Controllers(of_logs.Rule):
 
     def _find_incomplete(self, tally: _Tally, first: int, last: int) -> str:
         """Return the kinds of which neither watches nor audit logs have all writes between two revisions."""
-        are_all = not self._writes.lacks_requests and self.clocks.shown_s < SKEW_S
+        are_all = self._writes.completeness.spans(first, last) and self.clocks.shown_s < SKEW_S
         audited = self._audited.with_bodies - self._audited.without_bodies if are_all else set()
         coverage = self.history.coverage
         return ", ".join(kind for kind in sorted(tally.kinds - audited) if not coverage.covers(kind, "", first - 1, last))

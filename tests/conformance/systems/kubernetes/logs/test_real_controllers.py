@@ -1,0 +1,71 @@
+"""The rules about controllers on the logs of a real control plane: whole, in parts, and with a specification changed."""
+
+from __future__ import annotations
+
+import gzip
+import json
+from itertools import combinations
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.run.format import Recording
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+
+GIVEN = Path(__file__).parents[6] / "shared" / "testdata" / "kubernetes" / "baseline"
+RULES = {rule.id for rule in rules_for_logs()}
+SERVERS = "a1", "a2", "a3"
+pytestmark = pytest.mark.skipif(not GIVEN.exists(), reason="the recorded clusters are not at ../shared/testdata/kubernetes")
+
+
+def read(*names):
+    return {name: gzip.decompress(next(GIVEN.glob(f"{name}.*.gz")).read_bytes()) for name in names}
+
+
+def audit_logs(servers=SERVERS):
+    return read(*[f"audit-{server}" for server in servers])
+
+
+def check(files):
+    return judge_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits())
+
+
+def without_surge(files):
+    return {name: text.replace(b'"maxSurge":"25%"', b'"maxSurge":0') for name, text in files.items()}
+
+
+def cut(text, begin, end):
+    lines = text.splitlines(keepends=True)
+    return b"".join(lines[int(begin * len(lines)) : int(end * len(lines))])
+
+
+@pytest.mark.parametrize("watches", [(), ("watch-a1",)])
+def test_the_real_components_keep_the_rules(watches):
+    found = check(audit_logs() | read(*watches))
+    assert found.violations == []
+    assert sum(verdict is Verdict.HOLDS for id_, verdict in found.properties.items() if id_ in RULES) >= 20
+
+
+def test_a_rollout_beyond_its_surge_is_found_at_its_line():
+    files = without_surge(audit_logs())
+    violation = check(files).violations[0]
+    file, line, _ = violation.evidence[0]
+    event = json.loads(files[file].splitlines()[line - 1])
+    assert (violation.property, event["objectRef"]["resource"]) == ("surge_is_kept", "replicasets")
+    assert event["userAgent"].endswith("deployment-controller")
+
+
+@pytest.mark.parametrize("servers", [*combinations(SERVERS, 1), *combinations(SERVERS, 2)])
+def test_without_the_log_of_a_server_no_rule_holds_or_is_violated(servers):
+    assert RULES.isdisjoint(check(audit_logs(servers)).properties)
+
+
+@pytest.mark.parametrize(("begin", "end"), [(0, 0.9), (0.05, 1)])
+def test_logs_of_different_times_are_checked_in_their_common_time(begin, end):
+    files = audit_logs()
+    files["audit-a3"] = cut(files["audit-a3"], begin, end)
+    assert check(files).violations == []
+    assert check(without_surge(files)).violations[0].property == "surge_is_kept"
