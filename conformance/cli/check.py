@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import sys
 from collections.abc import Sequence
 from contextlib import redirect_stdout
@@ -81,6 +83,7 @@ def check(
     from kubeproof.conformance.check import check_merged
     from kubeproof.conformance.cli.history_model import chosen_model
 
+    atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
     lines = partial(check_lines, all_violations=all_violations)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
