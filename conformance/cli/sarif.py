@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Sequence
-from importlib.metadata import version
 from itertools import starmap
 from pathlib import Path
 from typing import BinaryIO
@@ -28,6 +27,8 @@ _TEXTS = {
 
 def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
+    from importlib.metadata import version  # slow to import, and all commands import this module
+
     failed = [each for result in results if counted_as(result) in LEVELS for each in findings_of(result)]
     rules = [*{_rule(result): _described(result) for result in failed}.values()]
     hazards = [(result, each) for result in results for each in hazards_of(result)]

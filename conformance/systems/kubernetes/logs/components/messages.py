@@ -37,16 +37,19 @@ class Kind(Enum):
 
 
 class Pattern(NamedTuple):
-    """Only lines with the `keyword` are decoded. `hint` is the predicate of a sentence about the process."""
+    """Only lines with the `keyword` are decoded, and only then is the `expression` compiled.
+
+    `hint` is the predicate of a sentence about the process.
+    """
 
     kind: Kind
     keyword: str
-    expression: re.Pattern[str]
+    expression: str
     hint: str = ""
 
 
 def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
-    return Pattern(kind, keyword, re.compile(expression or re.escape(keyword)), hint)
+    return Pattern(kind, keyword, expression or re.escape(keyword), hint)
 
 
 _ID = "[0-9a-f]{1,16}"
@@ -140,6 +143,6 @@ def lines_with_keywords(block: bytes) -> Iterator[tuple[int, int]]:
 def matched(text: str) -> tuple[Pattern, dict[str, str | None]] | None:
     """The pattern of a message, with its groups."""
     for pattern in PATTERNS:
-        if pattern.keyword in text and (found := pattern.expression.search(text)):
+        if pattern.keyword in text and (found := re.search(pattern.expression, text)):
             return pattern, found.groupdict()
     return None
