@@ -13,8 +13,9 @@ import pytest
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.content import compare
 from kubeproof.conformance.systems.kubernetes.logs.etcd import object_of
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing
+from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing
 from kubeproof.conformance.systems.kubernetes.logs.order import BATCH, Ordered
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 
@@ -108,9 +109,23 @@ def test_keys_of_etcd(key: str, object_: tuple[str, str]) -> None:
     assert object_of(key) == object_
 
 
+@pytest.mark.parametrize(("uid", "fields"), [(b"u", []), (b"v", ["metadata.uid"])])
+@pytest.mark.parametrize(
+    ("part", "form"),
+    [
+        (b'{"metadata":{"uid":"%s"},"spec":{}}', "v1"),
+        (b'{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1","metadata":{"uid":"%s"}}', PARTIAL),
+    ],
+)
+def test_an_item_or_metadata_is_compared_with_its_object(part: bytes, form: str, uid: bytes, fields: list[str]) -> None:
+    whole = b'{"kind":"Pod","apiVersion":"v1","metadata":{"uid":"u"},"spec":{}}'
+    assert [each.field for each in compare(whole, "v1", part % uid, form)] == fields
+    assert [each.field for each in compare(part % uid, form, whole, "v1")] == fields
+
+
 def test_order_of_facts_that_exceed_the_memory() -> None:
     ordered = Ordered[Listing]("at", in_memory=60 * BATCH)
-    facts = [Listing(number * 7919 % 5000, number, "pods", None) for number in range(10 * BATCH)]
+    facts = [Listing(number * 7919 % 700, number, "pods", None) for number in range(10 * BATCH)]
     for begin in range(0, len(facts), 500):
         ordered.add(facts[begin : begin + 500])
     assert [fact for block in ordered for fact in block] == sorted(facts, key=lambda fact: fact.at)
