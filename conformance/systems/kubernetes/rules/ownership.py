@@ -129,7 +129,7 @@ def deletions_propagate(write: Write, history: History) -> Finding:
             return None
         has_circle = any(_waits(dependent) for state in history.recent() for dependent in state.dependents(uid(value)))
         return expect(has_circle, "a dependent in foreground deletion before it unblocks its owners", "none")
-    if any(history.before.owner(value, owner) for owner in owners(value)) and _known_dependents(history, uid(value)):
+    if any(_waits(history.before.owner(value, owner)) for owner in owners(value)) and _known_dependents(history, uid(value)):
         return expect(FOREGROUND in new, f"the finalizer {FOREGROUND}", new)
     if not old:
         return None
@@ -212,7 +212,15 @@ def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
     return expect({*foreign} <= {*new}, f"the finalizers {foreign}", new) if foreign else None
 
 
-@on("pods", "replicasets", "jobs", by=WORKLOADS, when=CREATES, source=COLLECTION + "#foreground-deletion")
+@on(
+    "pods",
+    "replicasets",
+    "jobs",
+    by=WORKLOADS,
+    when=CREATES,
+    reads=WORKLOADS.values(),
+    source=COLLECTION + "#foreground-deletion",
+)
 def deleted_owners_create_nothing(write: Write, history: History) -> Finding:
     """A workload that is being deleted creates no pod, ReplicaSet or Job. Otherwise its deletion may never end."""
     owner = controller(write.value)

@@ -111,7 +111,7 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
                         return True
             return finding
 
-        rule = on_binding(reads=("nodes", *reads), source=source)(holds)
+        rule = on_binding(reads=("nodes", "namespaces", *reads), source=source)(holds)
         FILTERS[rule] = check
         return rule
 

@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 SETS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
 DEPLOYER = "deployment-controller"
 SET_PAGE, PAGE = "concepts/workloads/controllers/replicaset/", "concepts/workloads/controllers/deployment/"
-on_replicas = partial(on, "pods", by=SETS, reads="replicasets", source=SET_PAGE + "#how-a-replicaset-works")
+on_replicas = partial(on, "pods", by=SETS, reads=SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
 on_rollout = partial(on, "replicasets", by=DEPLOYER, when=(CREATES, UPDATES), reads="deployments")
 
 
