@@ -35,6 +35,8 @@ class RecordedStore(Store):
         """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
         self._unindexed: defaultdict[str, set[Key]] = defaultdict(set)
         """Those of them of which no version is known, so that they may have any owner or node."""
+        self._new: defaultdict[str, set[Key]] = defaultdict(set)
+        """Those of these that were created in the logs. The others belong to nothing that was."""
         self._resolved: deque[tuple[float, str, Key]] = deque()
 
     def note_creation(self, write: Write) -> None:
@@ -47,7 +49,7 @@ class RecordedStore(Store):
         """Whether the logs have the creation of a namespace, an owner or a node, or that of the cluster."""
         return (index, value) in self._created or (IN, "kube-system") in self._created
 
-    def doubt(self, kind: str, key: Key, until: float = inf) -> None:
+    def doubt(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
         """An object is unknown in the states before one with a number."""
         if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
             return  # nothing is known of this kind
@@ -55,8 +57,11 @@ class RecordedStore(Store):
         if until < inf:
             self._resolved.append((until, kind, key))
             self._unindexed[kind].discard(key)
+            self._new[kind].discard(key)
         elif key not in self.latest[kind]:
             self._unindexed[kind].add(key)
+            if is_new:
+                self._new[kind].add(key)
 
     def doubt_all(self) -> None:
         """All that only audit logs have told is unknown."""
@@ -75,7 +80,8 @@ class RecordedStore(Store):
             raise Unrecorded(kind)
         if uncertain := self._uncertain[kind]:
             keys = self.index.get((kind, index, value), {})
-            if not index or self._unindexed[kind] or not uncertain.keys().isdisjoint(keys.keys()):
+            unindexed = self._new if (index, value) in self._created else self._unindexed
+            if not index or unindexed[kind] or not uncertain.keys().isdisjoint(keys.keys()):
                 raise Unrecorded(kind)
 
     def require_object(self, kind: str, key: Key) -> None:

@@ -87,7 +87,7 @@ class Writes:
         self._history.now = self.sequencer.now
         if outcome.result == facts.ACCEPTED:  # the audit policy omits its bodies
             self._skip_request(outcome.resource, outcome.request)
-            self._store.doubt(outcome.resource, key)
+            self._store.doubt(outcome.resource, key, is_new=outcome.request.verb == "create")
         elif outcome.result == facts.UNKNOWN:
             if old is not None:
                 self._store.doubt(outcome.resource, key)
@@ -149,7 +149,7 @@ class Writes:
                 return
         if old and request and request.verb == "delete":
             return  # the next version is its removal
-        self._store.doubt(kind, key)
+        self._store.doubt(kind, key, is_new=version.change == facts.ADDED)
         if request is not None or outcomes:
             self._skip_request(kind, request or outcomes[0].request)
         elif version.streams and kind in KINDS:  # etcd also has keys that are no objects

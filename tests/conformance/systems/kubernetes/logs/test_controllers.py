@@ -192,3 +192,15 @@ def test_a_binding_with_an_unknown_outcome_explains_no_deletion(tmp_path):
     del logs.audit[-1]
     logs.now -= STEP_S - 1
     assert kubeproof.check(ended(logs).save(tmp_path)).holds
+
+
+def test_an_unknown_object_that_is_older_than_the_logs_hides_nothing_new():
+    logs = Logs()
+    logs.write("admin", "pods", "old/x", spec=SPEC)
+    logs.write("admin", "pods", "old/x", verb="patch", metadata={"labels": {"a": "b"}})
+    logs.audit[-1]["responseObject"]["kind"] = "PartialObjectMetadata"
+    del logs.audit[0]
+    logs.write("admin", "namespaces", "/team")
+    for name in "abc":
+        logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
+    assert verdict(ended(logs), two_pods) == "violated"
