@@ -64,5 +64,5 @@ _ADVICE = {
 def advice_on(property_: str) -> str:
     """Two sentences or three."""
     if rule := all_rules().get(property_):
-        return f"Kubernetes does not allow this: {rule.sentence} {rule.reason} See {rule.source}"
+        return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
     return _ADVICE.get(property_) or (_WATCH if property_.startswith("watch_") else _STORE)

@@ -55,10 +55,10 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     controllers, audited = judge.controllers, judge.context.audited
     with_bodies = audited.with_bodies - audited.without_bodies
     rules = missing_rules(found.not_judged, with_bodies) if files.have_audit_log else {}
+    # A policy that logs some writes without bodies logs all others, too. So a kind without writes has had none.
+    may_omit = files.have_audit_log and not audited.without_bodies
     unchecked = [rule for rule in controllers.rules if rule.id in found.not_judged]
-    rules |= rules_for_controllers(
-        [rule for rule in unchecked if files.have_audit_log or controllers.has_skipped(rule)], with_bodies
-    )
+    rules |= rules_for_controllers([rule for rule in unchecked if may_omit or controllers.has_skipped(rule)], with_bodies)
     is_assumed = any(rule.id in found.properties for rule in controllers.rules)
     hazards = [
         {

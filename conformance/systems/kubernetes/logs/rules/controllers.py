@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from math import inf
 from typing import NamedTuple
 
@@ -13,11 +13,13 @@ from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
@@ -44,6 +46,11 @@ def rules_for_logs() -> list[Rule]:
     return [rule for rule in on_writes if rule.id not in own]
 
 
+@cache
+def _lack_of(kind: str) -> str:
+    return f"the logs lack {kind} that are older than they are, or bodies: add `kubeproof record kubernetes --all-fields`"
+
+
 class Settings(NamedTuple):
     """The rules to check, and what logs do not tell: the lag of caches, and the further profiles of kube-scheduler."""
 
@@ -60,6 +67,8 @@ class _Suspect(NamedTuple):
     write: Write
     first: int
     lag_s: float
+    about: list[tuple[int, str]]
+    """The line of the object whose specification the write breaks."""
 
 
 @dataclass(slots=True)
@@ -153,7 +162,7 @@ class Controllers(of_logs.Rule):
             finding = rule.holds(write, self._cluster)
             is_slow = is_violated(finding) and self._cluster.is_of_slow_pass(write)
         except Unrecorded as missing:
-            tally.skipped[f"the logs lack {missing}, or some writes of them"] += 1
+            tally.skipped[_lack_of(str(missing))] += 1
             return
         except UNREADABLE:
             tally.skipped["objects lack fields that an API server would have filled in, or have invalid ones"] += 1
@@ -170,12 +179,19 @@ class Controllers(of_logs.Rule):
             tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
         elif len(tally.suspects) < SUSPECTED:
             first = self._store.revision or tally.first
-            suspect = _Suspect(describe(finding, write), place, write._replace(revision=self._revision), first, self._age_s())
-            tally.suspects.append(suspect)
+            at_revision, about = write._replace(revision=self._revision), self._find_line(finding.about)
+            tally.suspects.append(_Suspect(describe(finding, write), place, at_revision, first, self._age_s(), about))
+
+    def _find_line(self, value: Object | None) -> list[tuple[int, str]]:
+        life = self.history.lives.get(uid(value)) if value else None
+        if value is None or life is None:
+            return []
+        version = self.history.versions(life.resource, life.name, version_of(value["metadata"].get("resourceVersion", "")))[0]
+        return [(version.place, f"{version.what} at resourceVersion {version.at}")]
 
     def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
         for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
-            self._tallies[id_].skipped[f"the logs lack these {kind}, or their earlier versions"] += 1
+            self._tallies[id_].skipped[_lack_of(kind)] += 1
 
     def _age_s(self) -> float:
         return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s
@@ -210,7 +226,7 @@ class Controllers(of_logs.Rule):
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
-            self.violated(rule.id, suspect.sentence, (suspect.place, justifies))
+            self.violated(rule.id, suspect.sentence, *suspect.about, (suspect.place, justifies))
 
     def _has_former_leader(self, suspect: _Suspect) -> bool:
         """Whether a former leader has made a write, or has confused its successor."""

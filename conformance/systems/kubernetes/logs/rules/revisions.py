@@ -84,7 +84,7 @@ class Revisions(Rule):
         self.findings.obstacles.setdefault(
             property_of(first, second),
             f"{found.field} of {described(first.resource, first.name)} differs at resourceVersion {first.at}, as after a change "
-            "of its CustomResourceDefinition: record a watch of the definitions, or log them with bodies",
+            "of its CustomResourceDefinition: only a recorded watch of the definitions has all their versions",
         )
 
     def shared(self, version: Version, sighting: Sighting) -> None:
