@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Mapping
+from math import inf
 
 from kubeproof.conformance.systems.kubernetes.host.events import Decoder
 from kubeproof.conformance.systems.kubernetes.host.server import OWN
@@ -50,6 +51,8 @@ class Safety:
         """The requests whose outcome the leader does not know: they have timed out, or a former leader has sent them."""
         self._times: list[float] = []
         self._cloud_calls = 0
+        self._routes_read_at = inf
+        """The earliest time at which the route controller may have made its latest read, if it has made one."""
         cluster.connections.unanswered = self._take_failure
         for process in cluster.etcd:
             process.applied = self.take_store
@@ -69,6 +72,12 @@ class Safety:
                 return not str(at(lease, "spec", "holderIdentity")).startswith(f"{component.machine.name}_")
         return False
 
+    def take_read(self, request: Request) -> None:
+        """Note a read that has got its response."""
+        if request.headers.get("user-agent", "").endswith("/route-controller"):
+            self.catch_up()
+            self._routes_read_at = self.history.now - TIMEOUT_S
+
     def take_store(self, store: Store) -> None:
         """Check the changes that a member of etcd is the first to have. A restore skips revisions."""
         if store.revision <= self.revision and len(self._cluster.cloud.changes) == self._cloud_calls:
@@ -83,13 +92,14 @@ class Safety:
         cluster, history = self._cluster, self.history
         now = history.now = cluster.options.begin_s + cluster.world.now_ms / 1000
         history.forget_until(now - LAG_S)
-        history.read = bisect_right(self._times, now - FRESH_S)
         known, resources = history.cloud.state, cluster.cloud.state.resources
         past = known.past if resources is known.resources else (*known.past, (now, known.resources))
         history.cloud.state = State(resources, past=tuple([(end, old) for end, old in past if end > now - CLOUD_LAG_S]))
         for call in cluster.cloud.changes[self._cloud_calls :]:
+            history.read = bisect_right(self._times, max(self._routes_read_at, now - LAG_S))
             self._note(self.checker.check_event(CLOUD, call, history))
         self._cloud_calls = len(cluster.cloud.changes)
+        history.read = bisect_right(self._times, now - FRESH_S)
 
     def take_clocks(self) -> None:
         """Note how wrong the times in objects may be. Writer and reader may err in opposite directions."""
@@ -98,8 +108,9 @@ class Safety:
         self.history.skew_s = max(self.history.skew_s, TIMEOUT_S + 2 * error_s)
 
     def _take_failure(self, request: Request) -> None:
-        self.unknown.append(request)
-        self.history.note_failure(request)
+        if not request.path.endswith("/binding"):  # the reference's scheduler goes on assuming such a pod
+            self.unknown.append(request)
+            self.history.note_failure(request)
 
     def _take_change(self, pair: KeyValue) -> None:
         previous = self._stored.pop(pair.key, None)
@@ -110,7 +121,7 @@ class Safety:
         write = self._decoder.decode(event, requests[0], self.history.now)
         if write is None:
             return
-        if len(requests) > 1 or any(request is write.request for request in self.unknown):
+        if any(request is sent for request in self.unknown for sent in requests):
             write = write._replace(is_acknowledged=False)
         self.history.add(write)
         self._times.append(write.time)

@@ -158,6 +158,8 @@ class _Simulation:
                 broken.line = len(self._recording.lines())
                 if broken.property in NEEDS:
                     raise broken
+        if call.request.method == "GET":
+            self._safety.take_read(call.request)
         self._renewals.take(call, response)
         if call.sender in self._people and not self._people[call.sender].complaint:
             self._asked[call.sender] = self._world.now_ms
