@@ -24,7 +24,7 @@ NODES = 8
 FOUND = (
     Found("any_progress_counts_as_newest", "partition,pause,slow_disk", 1, "list_consistent"),
     Found("any_state_after_a_break", "quick_restart,late_server", 7, "replicas_not_exceeded", workload="agents,tuned"),
-    Found("any_state_at_the_start", "restart,late_server", 9, "replicas_not_exceeded", workload="agents,tuned"),
+    Found("any_state_at_the_start", "restart,late_server", 4, "replicas_not_exceeded", workload="agents,tuned"),
     Found("assumed_pods_queued", "late_server", 14, "spread_over_nodes", workload="agents"),
     Found("assumed_pods_expire", "silent_watch", 3, "room_on_nodes", workload="backlog,reservations"),
     Found("balancers_without_finalizer", "crash", 1, "convergence"),
@@ -76,7 +76,7 @@ FOUND = (
     Found("unknown_outcome_taken_as_renewed", "partition,pause,slow_disk", 1, "one_active_leader"),
     Found("unseen_accounts_missing", "late_events", 2, "owned_objects_stay", workload="ownership"),
     Found("unseen_namespace_missing", "late_server", 3, "own_writes_seen"),
-    Found("unseen_nodes_without_routes", "late_events", 7, "routes_stay", masters=1, workload="inventory"),
+    Found("unseen_nodes_without_routes", "late_events", 9, "routes_stay", masters=1, workload="inventory"),
     Found("unseen_owners_missing", "late_events", 2, "owned_objects_stay", workload="ownership"),
     Found("unseen_renewals_missing", "late_events", 3, "silent_nodes_only", workload="maintenance"),
     Found("unseen_taints_stay", "late_events", 3, "evicted_for_a_taint", workload="maintenance"),
