@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.decoding import decode_versio
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import Completeness, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, KINDS, Pod
+from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, KINDS, Pod, version_of
 from kubeproof.conformance.systems.kubernetes.logs.sequence import Sequencer
 from kubeproof.conformance.systems.kubernetes.objects import history as of_rules
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of, uid
@@ -61,7 +61,8 @@ class Writes:
         self.sequencer = Sequencer(logs, self._add_version, self._infer)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
-        self._has_begun = False
+        self._begin = 0
+        """The first revision that a request in the audit logs has certainly made."""
 
     def take_version(self, version: Version) -> None:
         """Take the next version of any object."""
@@ -133,7 +134,10 @@ class Writes:
             self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
             return
         if not version.streams and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
-            self._note_gap(kind, _key(name))
+            if version_of(old["metadata"].get("resourceVersion", "")) < self._begin:  # it may have changed before the logs begin
+                self._store.doubt(kind, _key(name), self._history.count + 1)
+            else:
+                self._note_gap(kind, _key(name))
         if request is None and inferred:  # it was checked when it was inferred
             self._history.add(Write("", kind, old, new, revision=version.at, time=self._history.now))
         else:
@@ -185,7 +189,8 @@ class Writes:
         else:
             sent = _make_request(request.verb, request.subresource)
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
-            self._has_begun = True
+            if request.is_new and not self._begin:
+                self._begin = revision
         key = history.add(write).key
         if old is None:
             store.note_creation(write)
@@ -201,7 +206,7 @@ class Writes:
         """Return the actor of a write that no audit log has, where only one comes into question."""
         if write.change == BINDS and at(write.new, "spec", "schedulerName") == "default-scheduler":
             return SCHEDULER
-        return "kube-apiserver" if write.new is None and self._has_begun and _goes_without_request(write.kind) else ""
+        return "kube-apiserver" if write.new is None and self._begin and _goes_without_request(write.kind) else ""
 
     def _remove(self, life: Life) -> None:
         key = _key(life.name)
@@ -222,7 +227,7 @@ class Writes:
             self._skip(kind, request.sender, _find_changes(request))
 
     def _note_gap(self, kind: str, key: Key) -> None:
-        if self._has_begun and not self._store.is_unknown(kind, key):
+        if self._begin and not self._store.is_unknown(kind, key):
             self.completeness.note_gap(self._history.now)
         self._store.doubt(kind, key, self._history.count + 1)
 

@@ -204,3 +204,16 @@ def test_an_unknown_object_that_is_older_than_the_logs_hides_nothing_new():
     for name in "abc":
         logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
     assert verdict(ended(logs), two_pods) == "violated"
+
+
+def test_a_change_just_before_the_logs_begin_is_no_gap():
+    logs = Logs()
+    logs.write("admin", "services", "old/x", spec={})
+    logs.read("admin", "services", query="?resourceVersion=101&resourceVersionMatch=Exact")
+    logs.write("admin", "services", "old/x", spec={"ports": [80]})
+    logs.audit = logs.audit[1:2]
+    logs.write("admin", "namespaces", "/team")
+    logs.write("admin", "services", "old/x", spec={"ports": [81]})
+    for name in "abc":
+        logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
+    assert verdict(ended(logs), two_pods) == "violated"
