@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
@@ -10,7 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts import CONFLICT, Listing, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
@@ -32,6 +32,8 @@ LAG_S, LONGEST_LAG_S = 5.0, 60.0
 """The assumed lag of caches: usually, and after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
 RENEWAL_S = 4.0
 """A leader renews its Lease every 2 s. One that has not for so long is paused or cut off, and so are its informers."""
+RENEW_DEADLINE_S = 10.0
+"""A leader remains active for so long after its renewal has failed (--leader-elect-renew-deadline)."""
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
@@ -101,6 +103,8 @@ class Controllers(of_logs.Rule):
         self._writes = Writes(self.history, self._cluster, self._check, self._skip)
         self._tallies = {rule.id: _Tally() for rule in rules}
         self._renewed: dict[str, float] = {}
+        self._rejected: deque[Outcome] = deque(maxlen=SUSPECTED)
+        """A former leader that resumes tries to renew its Lease. That shows it even if the logs begin after its tenure."""
         self._disturbed_until = self._horizon = self._passed = 0.0
         self._revision = 0
 
@@ -120,6 +124,8 @@ class Controllers(of_logs.Rule):
         self._writes.take_version(version)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
+        if outcome.result == CONFLICT and outcome.name in COMPONENT_LEASES:
+            self._rejected.append(outcome)
         self._writes.take_outcome(outcome)
 
     def listed(self, listing: Listing) -> None:
@@ -232,6 +238,8 @@ class Controllers(of_logs.Rule):
         """Whether a former leader has made a write, or has confused its successor."""
         time, margin = suspect.write.time, suspect.lag_s + CLOCKS_DIFFER_S
         component = SCHEDULER if suspect.write.actor == SCHEDULER else "controller-manager"
+        if any(each.name.endswith(component) and abs(time - each.ended) <= margin + RENEW_DEADLINE_S for each in self._rejected):
+            return True
         if ONE_LEADER in self.findings.obstacles:  # the candidates cannot be told apart
             tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(component)]
             return any(0 <= time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])

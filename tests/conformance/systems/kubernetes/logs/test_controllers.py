@@ -217,3 +217,11 @@ def test_a_change_just_before_the_logs_begin_is_no_gap():
     for name in "abc":
         logs.write(CONTROLLER, "pods", f"team/{name}", spec=SPEC)
     assert verdict(ended(logs), two_pods) == "violated"
+
+
+def test_a_rejected_renewal_shows_a_former_leader_whose_tenure_is_not_logged():
+    logs = relabelled(100)
+    logs.reject(BINDER, "update", "leases", LEASE, 409, "Conflict")
+    logs.bind(BINDER, "team/a", "a")
+    found = check(ended(logs))
+    assert (found.violations, len(found.details["former_leaders"])) == ([], 1)
