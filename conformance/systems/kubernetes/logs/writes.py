@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
     UPDATES,
     Write,
 )
+from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE
 from kubeproof.impl.apiserver.messages import Request
 
 UNREAD = frozenset({EVENTS, "leases"})
@@ -58,7 +59,7 @@ class Writes:
         assert isinstance(history.store, RecordedStore)
         self._logs, self._history, self._store, self._check, self._skip = logs, history, history.store, check, skip
         self.completeness = Completeness(logs.clocks, history.store)
-        self.sequencer = Sequencer(logs, self._add_version, self._infer)
+        self.sequencer = Sequencer(logs, self._try_version, self._try_outcome)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
         self._begin = 0
@@ -81,6 +82,23 @@ class Writes:
         """An object may be absent, although no log has its deletion."""
         if life.absence is not None and life.removal is None and life.resource not in UNREAD:
             self.sequencer.later(lambda: self._remove(life))
+
+    def _try_version(self, version: Version, request: facts.Request | None) -> None:
+        try:
+            self._add_version(version, request)
+        except UNREADABLE:
+            self._note_unreadable(version.life.resource, version.life.name)
+
+    def _try_outcome(self, outcome: Outcome) -> None:
+        try:
+            self._infer(outcome)
+        except UNREADABLE:
+            self._note_unreadable(outcome.resource, outcome.name)
+
+    def _note_unreadable(self, kind: str, name: str) -> None:
+        """Other properties need fewer fields, so the logs stay valid."""
+        self._store.doubt(kind, _key(name), is_new=True)
+        self._skip_request(kind, None)
 
     def _infer(self, outcome: Outcome) -> None:
         key = _key(outcome.name)

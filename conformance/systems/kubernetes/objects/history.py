@@ -64,8 +64,8 @@ class History:
         """Note the next write."""
         if write.kind == "nodes":
             self._note_taints(write)
+        version = self.store.add(self.count + 1, write)
         self.count += 1
-        version = self.store.add(self.count, write)
         self._versions.append(version)
         return version
 

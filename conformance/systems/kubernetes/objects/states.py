@@ -73,12 +73,12 @@ class Store:
         """Raise Unrecorded unless the versions of an object are known."""
 
     def add(self, number: int, write: Write) -> Version:
-        """Add the next version."""
+        """Add the next version. If its object cannot be read, nothing has changed."""
         _, kind, old, new = write[:4]
         latest, metadata = self.latest[kind], (new or old or {})["metadata"]
         key = metadata.get("namespace", ""), metadata["name"]
-        previous = latest.pop(key, None) if old is None else latest.get(key)
-        version = latest[key] = Version(number, write, key, previous)
+        previous = latest.get(key)
+        version = Version(number, write, key, previous)
         if new is not None:
             is_running = kind == "pods" and not has_ended(new)
             version.traits = (
@@ -87,20 +87,23 @@ class Store:
                 node_of(new),
                 is_running or bool(metadata.get("finalizers")),
             )
+            if is_running and metadata.get("deletionTimestamp") is None:
+                version.counted = controller(new), has(new, "Ready")
             if previous is not None and previous.traits == version.traits:
                 version.entries = previous.entries
             else:
                 self._index(version, new)
-            if is_running and metadata.get("deletionTimestamp") is None:
-                version.counted = controller(new), has(new, "Ready")
+        if old is None:
+            latest.pop(key, None)  # Objects are in the order of their creation.
+        latest[key] = version
         if (counted := previous.counted if previous else None) != version.counted:
             self._count(counted, -1)
             self._count(version.counted, 1)
         return version
 
     def _index(self, version: Version, value: Object) -> None:
-        self.keys[version.write.kind, uid(value)] = version.key
         version.entries = _entries(version.write.kind, value)
+        self.keys[version.write.kind, uid(value)] = version.key
         for entry in version.entries:
             self.index.setdefault(entry, {})[version.key] = None
 

@@ -10,7 +10,7 @@ import kubeproof
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
-from kubeproof.conformance.systems.kubernetes.objects.fields import is_active, labels, namespace, node_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec
@@ -225,3 +225,17 @@ def test_a_rejected_renewal_shows_a_former_leader_whose_tenure_is_not_logged():
     logs.bind(BINDER, "team/a", "a")
     found = check(ended(logs))
     assert (found.violations, len(found.details["former_leaders"])) == ([], 1)
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        {"metadata": {"ownerReferences": [{"kind": "Job"}]}},
+        {"status": {"conditions": ["Ready"]}},
+        {"spec": SPEC | {"nodeName": "a", "affinity": {"podAntiAffinity": {REQUIRED: [{}]}}}},
+    ],
+)
+def test_an_object_that_cannot_be_indexed_is_no_pass_and_no_error(parts):
+    logs = cluster("a")
+    logs.write(CONTROLLER, "pods", "team/b", **{"spec": SPEC, **parts})
+    assert verdict(ended(logs), two_pods) == "not checked"
