@@ -25,7 +25,7 @@ def test_simulate_and_check_find_a_bug_by_the_same_rule(bug, tmp_path):
     checked = kubeproof.check(out)
     assert simulated.property == row.property
     assert checked.property in find_ids(row.property)
-    assert f"line {simulated.details['line']}: {simulated.message}" in checked.message
+    assert simulated.message in checked.message  # its line may be that of a watch, where the simulation names the request
 
 
 @pytest.mark.slow
