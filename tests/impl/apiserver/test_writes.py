@@ -23,7 +23,7 @@ def client() -> Client:
 
 def interfered(client: Client, monkeypatch: pytest.MonkeyPatch, interfere: Callable[[], object]) -> None:
     """Let something happen between the next request's read and its write."""
-    answer = client.server._answer
+    answer = client.server.access_store
 
     def interrupted(request: StoreRequest) -> StoreResponse | StoreError:
         if isinstance(request, TxnRequest):
@@ -31,7 +31,7 @@ def interfered(client: Client, monkeypatch: pytest.MonkeyPatch, interfere: Calla
             interfere()
         return answer(request)
 
-    monkeypatch.setattr(client.server, "_answer", interrupted)
+    monkeypatch.setattr(client.server, "access_store", interrupted)
 
 
 def test_a_patch_that_loses_a_race_is_applied_to_the_new_object(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
