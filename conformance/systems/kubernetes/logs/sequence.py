@@ -73,6 +73,11 @@ class Sequencer:
             request = None
         if request is not None and request.verb == "delete" and before is not None and is_first_step_of_deletion(before):
             self._note_first_step(before, request)
+        if request is not None:
+            for earlier in reversed(self._waiting):
+                if earlier.time <= request.ended:
+                    break
+                earlier.time = request.began  # It has taken effect before this one.
         self._waiting.append(_Waiting(version, request, request.began if request else inf))
         if request is None or not request.is_new:
             self._untimed.append(self._waiting[-1])
