@@ -71,6 +71,8 @@ class Version(Struct, gc=False, eq=False):
     write: Request | None = None
     others: tuple[Request, ...] = ()
     """Further writes that have returned this version with other preconditions."""
+    rival: Request | None = None
+    """A write that may have made this version instead, as a deletion does if `write` is a patch that has changed nothing."""
     read: Request | None = None
     """Of the reads of the latest state that returned this version, the one that began last."""
     listed: Sighting | None = None

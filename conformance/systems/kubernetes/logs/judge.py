@@ -228,6 +228,8 @@ def _add_write(version: Version, first: Request, second: Request) -> None:
     """Of the writes that return one version, all but one have changed nothing, or are that one in the log of its client."""
     if (second.actor != NO_ACTOR, second.is_new, -second.ended) > (first.actor != NO_ACTOR, first.is_new, -first.ended):
         version.write, first, second = second, second, first
+    if (second.verb == "delete") != (first.verb == "delete") and (version.rival is None or version.rival.verb != second.verb):
+        version.rival = second
     known = [(each.expected, each.expected_uid) for each in (first, *version.others)]
     if (second.expected, second.expected_uid) not in known:
         version.others += (second,)

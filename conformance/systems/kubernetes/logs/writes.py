@@ -143,6 +143,9 @@ class Writes:
 
     def _add_change(self, version: Version, request: facts.Request | None, old: Object, new: Object | None) -> None:
         kind, name, outcome = version.life.resource, version.life.name, None
+        if (rival := version.rival) is not None and request is not None and rival.sender and not request.is_new:
+            is_deletion = Write("", kind, old, new).change in _DELETION
+            request = rival if (rival.verb == "delete") == is_deletion else request
         inferred = self._inferred.pop(old["metadata"]["uid"], None)
         if inferred and new and (later := _with_effect(new, inferred)) is not new:
             new, self._inferred[uid(new)] = later or new, inferred  # this version has come first

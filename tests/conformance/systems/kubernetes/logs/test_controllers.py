@@ -11,9 +11,9 @@ from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
-from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec
+from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 
 CONTROLLER, BINDER = "system:serviceaccount:kube-system:pod-maker", "system:kube-scheduler"
 AUDIT, WATCHES, ETCD = "audit.log", "watches.ndjson", "etcd.ndjson"
@@ -35,10 +35,16 @@ def fast_disks(write, history):
     return expect("ssd" in disks, "ssd", disks[0])
 
 
-def check(logs, files=(AUDIT,), **options):
+@on("pods", when=DELETES, source="pods")
+def no_deletion(_write, _history):
+    """No pod is deleted."""
+    return expect(False, "no deletion", "one")
+
+
+def check(logs, files=(AUDIT,), rules=(two_pods, fast_disks), **options):
     texts = {name: "".join(json.dumps(line) + "\n" for line in lines) for name, lines in logs.files(*files).items()}
     recordings = [Recording(name, iter([text.encode()])) for name, text in texts.items()]
-    return judge_recordings(recordings, Limits(), rules=[two_pods, fast_disks], **options)
+    return judge_recordings(recordings, Limits(), rules=rules, **options)
 
 
 def verdict(logs, rule, files=(AUDIT,), **options):
@@ -239,3 +245,12 @@ def test_an_object_that_cannot_be_indexed_is_no_pass_and_no_error(parts):
     logs = cluster("a")
     logs.write(CONTROLLER, "pods", "team/b", **{"spec": SPEC, **parts})
     assert verdict(ended(logs), two_pods) == "not checked"
+
+
+def test_of_two_requests_with_one_version_the_deletion_has_deleted():
+    logs = cluster("a")
+    logs.write("admin", "pods", "team/a", verb="patch", spec=SPEC, metadata={"deletionTimestamp": time(100), "finalizers": ["x"]})
+    logs.audit.append(logs.audit[-1] | {"verb": "delete", "user": {"username": CONTROLLER}, "stageTimestamp": time(logs.now + 2)})
+    logs.audit[-2]["requestObject"] = logs.audit[-1]["requestObject"] = {}
+    [violation] = check(ended(logs), rules=[no_deletion]).violations
+    assert "pod-maker deletes Pod team/a" in violation.reason
