@@ -61,9 +61,9 @@ def decode_version(version: Version, key: Key, old: Object | None, request: fact
     metadata["namespace"], metadata["name"] = key
     metadata["uid"] = version.life.uid
     if "ownerReferences" in metadata and not all(
-        isinstance(owner.get("uid"), str) for owner in metadata["ownerReferences"] or ()
+        isinstance(owner.get("uid"), str) and isinstance(owner.get("kind"), str) for owner in metadata["ownerReferences"] or ()
     ):
-        raise msgspec.ValidationError("metadata.ownerReferences: expected a uid in each")
+        raise msgspec.ValidationError("metadata.ownerReferences: expected a kind and a uid in each")
     if sighting.form == facts.PARTIAL:
         # The garbage collector and the namespace controller write and receive only metadata.
         if old is None or request is None or request.subresource:

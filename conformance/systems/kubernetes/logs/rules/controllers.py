@@ -13,16 +13,16 @@ from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts import CONFLICT, Listing, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
+from kubeproof.conformance.systems.kubernetes.logs.objects import resource_of, version_of
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.writes import Writes
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, MANAGERS, SCHEDULER, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated, rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.placement import only_own_pods_are_bound
@@ -46,6 +46,14 @@ def rules_for_logs() -> list[Rule]:
     own = {id_ for each in PROPERTIES for id_ in find_ids(each.id)}
     on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
     return [rule for rule in on_writes if rule.id not in own]
+
+
+def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
+    """The controller of a workload creates only objects that such a workload owns."""
+    if not write.creates:
+        return [*rule.actors]
+    kinds = {resource_of(owner.get("kind", ""), "") for owner in owners(write.new)}
+    return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
 
 
 @cache
@@ -158,7 +166,7 @@ class Controllers(of_logs.Rule):
             self._pass_time(write.time)
         for rule in self._checker.about(write.kind, write.actor or None, write.change):
             # A write without an actor is right if it would be, whichever of the rule's actors had made it.
-            for actor in (write.actor,) if write.actor or not rule.actors else rule.actors:
+            for actor in (write.actor,) if write.actor or not rule.actors else _find_possible_actors(rule, write):
                 self._check_rule(rule, write if actor == write.actor else write._replace(actor=actor), place, write.actor)
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
