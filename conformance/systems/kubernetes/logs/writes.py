@@ -62,6 +62,8 @@ class Writes:
         self.sequencer = Sequencer(logs, self._try_version, self._try_outcome)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
+        self.deleting_until = 0.0
+        """When the last deletion ended of those that were inferred at their start."""
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
 
@@ -71,6 +73,10 @@ class Writes:
             self.sequencer.pass_write(version.write)
         if version.life.resource not in UNREAD:
             self.sequencer.take_version(version)
+        if version.change == facts.DELETED and version.write is not None and _hides_a_step(version):
+            life, request = version.life, version.write
+            if request.sender and self._logs.clocks.has_write_since(request):
+                self.sequencer.take_outcome(Outcome(request.ended, request, facts.REMOVED, life.resource, life.name, life.uid))
 
     def take_outcome(self, outcome: Outcome) -> None:
         """Take the next response without a version."""
@@ -116,6 +122,8 @@ class Writes:
             self._inferred[uid(old)] = outcome  # even the eviction of a terminating pod adds a condition
             if (new := _with_effect(old, outcome)) is not old:
                 self._add(outcome.resource, old, new, outcome.request, outcome.request.place)
+                if outcome.result != facts.BOUND:
+                    self.deleting_until = max(self.deleting_until, outcome.ended)
 
     def _add_version(self, version: Version, request: facts.Request | None) -> None:
         life = version.life
@@ -148,7 +156,14 @@ class Writes:
             request = rival if (rival.verb == "delete") == is_deletion else request
         inferred = self._inferred.pop(old["metadata"]["uid"], None)
         if inferred and new and (later := _with_effect(new, inferred)) is not new:
-            new, self._inferred[uid(new)] = later or new, inferred  # this version has come first
+            # This version has come first. Caches may have it, and the next one is still to come.
+            self._history.add(
+                Write(request.sender if request else "", kind, old, new, revision=version.at, time=self._history.now)
+            )
+            self._history.add(Write("", kind, new, later or new, time=self._history.now))
+            self._inferred[uid(new)] = inferred
+            self._skip(kind, request.sender if request else "", (UPDATES,))
+            return
         if (outcomes := self.sequencer.find_outcomes(kind, name)) and (request is None or request.verb != "delete"):
             outcome = _find_cause(Write("", kind, old, new), outcomes, has_request=request is not None)
         if outcome is not None:
@@ -260,6 +275,12 @@ class Writes:
 def _key(name: str) -> Key:
     namespace, _, own = name.partition("/")
     return namespace, own
+
+
+def _hides_a_step(removal: Version) -> bool:
+    """Whether a deletion has marked a pod before it removed it, in a version that no log has, but controllers observe."""
+    pod = removal.before.object if removal.before else None
+    return type(pod) is Pod and not pod.metadata.deletion_timestamp and not removal.streams
 
 
 def _goes_without_request(kind: str) -> bool:

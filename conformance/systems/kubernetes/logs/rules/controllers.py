@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial
 from math import inf
@@ -189,6 +189,8 @@ class Controllers(of_logs.Rule):
             return
         if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
             tally.skipped["no audit log tells who has written, and when"] += 1
+        elif write.time < self._writes.deleting_until and not self._are_watched(tally.kinds, self._revision, self._revision):
+            tally.skipped["a deletion was in flight, and only a recorded watch tells when it took effect"] += 1
         elif is_slow:
             tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
         elif len(tally.suspects) < SUSPECTED:
@@ -254,12 +256,14 @@ class Controllers(of_logs.Rule):
         former = [each for each in self.unfenced.values() if each.lease.endswith(component)]
         return any(min(each.writes).time - margin <= time <= each.latest + margin for each in former)
 
+    def _are_watched(self, kinds: Iterable[str], first: int, last: int) -> bool:
+        return all(self.history.coverage.covers(kind, "", first - 1, last) for kind in kinds)
+
     def _find_incomplete(self, tally: _Tally, first: int, last: int) -> str:
         """Return the kinds of which neither watches nor audit logs have all writes between two revisions."""
         are_all = self._writes.completeness.spans(first, last) and self.clocks.shown_s < SKEW_S
         audited = self._audited.with_bodies - self._audited.without_bodies if are_all else set()
-        coverage = self.history.coverage
-        return ", ".join(kind for kind in sorted(tally.kinds - audited) if not coverage.covers(kind, "", first - 1, last))
+        return ", ".join(kind for kind in sorted(tally.kinds - audited) if not self._are_watched([kind], first, last))
 
     def _find_lack(self, tally: _Tally) -> str:
         if not self.history.has_lost_nothing():

@@ -254,3 +254,21 @@ def test_of_two_requests_with_one_version_the_deletion_has_deleted():
     logs.audit[-2]["requestObject"] = logs.audit[-1]["requestObject"] = {}
     [violation] = check(ended(logs), rules=[no_deletion]).violations
     assert "pod-maker deletes Pod team/a" in violation.reason
+
+
+def test_a_controller_may_react_to_a_deletion_before_the_pod_is_removed():
+    logs = cluster("a", "b")
+    began = logs.now + 1
+    logs.write(CONTROLLER, "pods", "team/c", spec=SPEC)
+    logs.delete("admin", "pods", "team/a")
+    logs.audit[-1]["requestReceivedTimestamp"] = time(began)
+    assert verdict(ended(logs), two_pods) == "holds"
+
+
+def test_a_deletion_in_flight_makes_a_violation_uncertain():
+    logs = cluster("a", "b")
+    logs.write("admin", "pods", "team/c", spec=SPEC)
+    logs.delete("admin", "pods", "team/a", with_status=True)
+    logs.write(CONTROLLER, "pods", "team/d", spec=SPEC)
+    logs.audit[-2]["stageTimestamp"] = time(logs.now + 1)
+    assert "a deletion was in flight" in check(ended(logs)).not_judged["two_pods"]
