@@ -151,10 +151,11 @@ class History:
     def is_of_slow_pass(self, write: Write) -> bool:
         """Whether the controller of a workload may have based the latest write on a state that is forgotten.
 
-        A pass that creates or deletes hundreds of pods outlasts any lag. Its last write is that of observedGeneration.
+        A pass that creates or deletes hundreds of pods outlasts any lag. Its last write is that of observedGeneration, which
+        Jobs and CronJobs lack.
         """
         kind = WORKLOADS.get(write.actor)
-        if kind is None or len(self._versions) == self.count:
+        if kind is None or kind.endswith("jobs") or len(self._versions) == self.count:
             return False
         owner = uid(write.value) if write.kind == kind else controller(write.value)
         if (kind, owner) not in self.store.keys:

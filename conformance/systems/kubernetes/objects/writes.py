@@ -18,8 +18,10 @@ WORKLOADS = {
     "deployment-controller": "deployments",
     "statefulset-controller": "statefulsets",
     "daemon-set-controller": "daemonsets",
+    "job-controller": "jobs",
+    "cronjob-controller": "cronjobs",
 }
-"""The controllers that report an observedGeneration, and the kind that each reconciles."""
+"""The controllers of workloads, and the kind that each reconciles."""
 CONTROLLER_ACCOUNTS = "system:serviceaccount:kube-system:"
 """With --use-service-account-credentials each controller writes as such a user, and the Lease is written by another."""
 NO_REQUEST = Request("", "")

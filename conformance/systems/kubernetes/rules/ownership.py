@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     REFERENCE,
     SCRIPT,
@@ -43,15 +43,6 @@ FINALIZING = (
     "pv-protection-controller",
     "pvc-protection-controller",
 )
-WORKLOADS = {
-    "replicaset-controller": "replicasets",
-    "replication-controller": "replicationcontrollers",
-    "deployment-controller": "deployments",
-    "statefulset-controller": "statefulsets",
-    "daemon-set-controller": "daemonsets",
-    "job-controller": "jobs",
-    "cronjob-controller": "cronjobs",
-}
 FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
 COLLECTION = "concepts/architecture/garbage-collection/"
 EMPTYING = "tasks/administer-cluster/namespaces/#deleting-a-namespace"
