@@ -117,7 +117,8 @@ class Writes:
             if old is not None:
                 self._store.doubt(outcome.resource, key)
         elif old is None:
-            self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
+            if key not in self._store.latest[outcome.resource]:  # otherwise a concurrent deletion has removed it
+                self._skip(outcome.resource, outcome.request.sender, _EFFECTS[outcome.result])
         elif outcome.uid in ("", uid(old)):
             self._inferred[uid(old)] = outcome  # even the eviction of a terminating pod adds a condition
             if (new := _with_effect(old, outcome)) is not old:

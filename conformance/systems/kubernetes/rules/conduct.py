@@ -19,8 +19,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, Write
-from kubeproof.conformance.systems.kubernetes.rules.ownership import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import CACHES, SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
 MANAGER = "kube-controller-manager"

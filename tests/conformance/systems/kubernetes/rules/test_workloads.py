@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, desc
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
 
 CHECKER = Checker(rule for rule in rules_with() if rule.id in vars(replicas) | vars(identities))
-REPLICATOR, LEGACY, DEPLOYER, STATEFUL, DAEMONS = WORKLOADS
+REPLICATOR, LEGACY, DEPLOYER, STATEFUL, DAEMONS, *_ = WORKLOADS
 READY = {"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:01:40Z"}]}
 
 
