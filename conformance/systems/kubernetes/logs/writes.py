@@ -136,7 +136,7 @@ class Writes:
         if old is not None and life.uid not in ("", old["metadata"]["uid"]):
             self._remove_unseen(kind, key, old, is_watched=bool(version.streams))
             old = None
-        if old is None and (kind, life.uid) in self._store.keys:
+        if old is None and self._was_added(version):
             return  # its removal was inferred too early
         new = None
         if version.change != facts.DELETED and (new := decode_version(version, key, old, request)) is None:
@@ -149,6 +149,14 @@ class Writes:
             if request is None and not version.streams:
                 self._note_gap(kind, key)
             self._add(kind, None, new, request, version.place, version.at)
+
+    def _was_added(self, version: Version) -> bool:
+        """Whether the history has had an earlier version of this object, even if it has forgotten that."""
+        before, life = version.before, version.life
+        was_whole = before is not None and before.life is life and before.is_whole
+        return (life.resource, life.uid) in self._store.keys or (
+            was_whole and not self._store.is_unknown(life.resource, _key(life.name))
+        )
 
     def _add_change(self, version: Version, request: facts.Request | None, old: Object, new: Object | None) -> None:
         kind, name, outcome = version.life.resource, version.life.name, None
