@@ -104,6 +104,7 @@ class RunChecker(ComparingChecker):
         access = Access(options.authorization, options.admin_token_sha256)
         self._lag_s, self._monitor = lag_s, Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
         self._server = ReportingServer(lambda: self._time, Random(options.seed), self._monitor.add, access=access)
+        self._monitor.checked.clear()  # The objects that every cluster has are not in the Run.
         self._requests: dict[int, tuple[int, messages.Request]] = {}
         """Those without a response yet, with their lines."""
         self._names: dict[int, str] = {}
@@ -118,8 +119,10 @@ class RunChecker(ComparingChecker):
         """The latest time at which a request was still waiting."""
 
     def judged(self) -> tuple[Named, ...]:
-        """The properties that were checked."""
-        return *super().judged(), *[all_rules()[id_] for id_ in sorted(self._monitor.checked - self._monitor.unchecked.keys())]
+        """The properties that were checked. Without a response, the writes are only those of the reference."""
+        compared = super().judged()
+        rules = sorted(self._monitor.checked - self._monitor.unchecked.keys()) if compared else []
+        return *compared, *[all_rules()[id_] for id_ in rules]
 
     def not_judged(self) -> dict[str, str]:
         """Why other properties were not checked."""
