@@ -271,6 +271,8 @@ class Controllers(of_logs.Rule):
         if tally.skipped:
             why, count = tally.skipped.most_common(1)[0][0], tally.skipped.total()
             return f"{count:,} {'write' if count == 1 else 'writes'} could not be checked: {why}"
+        if self.history.count < 2:
+            return "no two lines with resourceVersions"
         if not tally.last:
             return "no writes that it is about"
         if lacking := self._find_incomplete(tally, tally.first, tally.last):

@@ -272,3 +272,12 @@ def test_a_deletion_in_flight_makes_a_violation_uncertain():
     logs.write(CONTROLLER, "pods", "team/d", spec=SPEC)
     logs.audit[-2]["stageTimestamp"] = time(logs.now + 1)
     assert "a deletion was in flight" in check(ended(logs)).not_judged["two_pods"]
+
+
+def test_a_single_write_is_no_history(tmp_path):
+    logs = Logs()
+    owner = {"kind": "Job", "name": "a", "uid": "1", "controller": True, "blockOwnerDeletion": True}
+    logs.write(
+        "system:serviceaccount:kube-system:job-controller", "pods", "team/a", spec=SPEC, metadata={"ownerReferences": [owner]}
+    )
+    assert kubeproof.check(logs.save(tmp_path, (AUDIT,))).verdict == "unknown"
