@@ -17,8 +17,11 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import text_blocks
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 
 LENGTHS = (100_000, 1_000_000)
 ROUNDS = 3
@@ -142,6 +145,16 @@ def events_a_second(path: Path) -> float:
     return events / best
 
 
+def measure_cost_of_rules(path: Path) -> float:
+    """Return the ratio of the processor time with the rules about controllers to that without, in alternating checks."""
+    best = {True: float("inf"), False: float("inf")}
+    for has_rules in (True, False) * ROUNDS:
+        begun = time.process_time()
+        judge_recordings([Recording(str(path), text_blocks(str(path), Limits()))], Limits(), rules=None if has_rules else [])
+        best[has_rules] = min(best[has_rules], time.process_time() - begun)
+    return best[True] / best[False]
+
+
 def peak_memory_mb(path: Path) -> float:
     """Peak resident size of a process of its own that checks the file."""
     program = (
@@ -164,6 +177,7 @@ def main() -> None:
         for path, memory in [(path, peak_memory_mb(path)) for path in paths]:
             size, speed = path.stat().st_size / 1e6, events_a_second(path)
             print(f"{path.name}: {size:,.0f} MB, {speed:,.0f} events a second, {memory:.0f} MB of memory")
+        print(f"{paths[0].name}: the rules about controllers multiply the time by {measure_cost_of_rules(paths[0]):.2f}")
 
 
 if __name__ == "__main__":
