@@ -58,7 +58,7 @@ def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
 
 @cache
 def _lack_of(kind: str) -> str:
-    return f"the logs lack {kind} that are older than they are, or bodies: add `kubeproof record kubernetes --all-fields`"
+    return f"the logs lack {kind} that were created earlier, or bodies of writes: add `kubeproof record kubernetes --all-fields`"
 
 
 class Settings(NamedTuple):
