@@ -66,7 +66,7 @@ class Campaign:
         self.plan, self.options = plan, options
         self.operator = Operator(
             (*command,), plan.setup, plan.steps, plan.environment, options.service_account, plan.nodes, plan.images
-        )
+        )._replace(replaces=plan.replaces)
         self.ledger = Ledger()
         self.reference = Reference(json.dumps(plan.steps))
         self.samples: list[Record] = []

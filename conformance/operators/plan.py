@@ -11,17 +11,19 @@ from typing import Any, NamedTuple, cast, get_args
 from kubeproof.conformance.operators.harness.inputs import Step, Verb
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import unknown_key
+from kubeproof.conformance.run.names import unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, in_order, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.node.stand_in import Rule
 
-KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept")
+KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept", "replaces")
 VERBS = get_args(Verb)
+POLICIES = ("Background", "Foreground", "Orphan")
 NODES_MAX = 50
 VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 LOADS_CODE = re.compile(
@@ -50,6 +52,8 @@ class Plan(NamedTuple):
     lines: tuple[int | None, ...]
     invariants: tuple[Invariant, ...]
     accepted: frozenset[str]
+    replaces: tuple[str, ...] = ()
+    """As in an Operator."""
 
 
 def read_plan(file: str) -> Plan:
@@ -100,6 +104,7 @@ class _Reader(NamedTuple):
             tuple(self.origin.line_of("steps", number) for number in range(len(steps))),
             tuple(each.resolved(kinds) for each in invariants),
             frozenset(self.group(field, each) for field, each in self.items(value, "accept")),
+            self.read_replaced(self.items(value, "replaces")),
         )
 
     def invalid(self, field: Field, problem: str) -> InvalidInput:
@@ -166,14 +171,30 @@ class _Reader(NamedTuple):
             raise self.invalid(field, f"expected the id of a group, such as same_state-1a2b3c, got {_got(value)}")
         return value
 
+    def read_replaced(self, items: list[tuple[Field, Any]]) -> tuple[str, ...]:
+        """Read what the command replaces. A controller may be named by its service account, and gets its name in the flag."""
+        names: list[str] = []
+        for field, value in items:
+            name = self.text(field, value, "the name of a controller or component")
+            if name in (CONTROLLER_MANAGER, SCHEDULER):
+                names.append(name)
+            elif flag_names := find_flag_names(name):
+                names += flag_names
+            else:
+                raise self.invalid(field, unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ACCOUNTS)))
+        return tuple(dict.fromkeys(names))
+
     def step(self, field: Field, value: Any) -> Step:
         if not isinstance(value, dict) or len(value) != 1:
             raise self.invalid(field, f"expected exactly one of {', '.join(VERBS)}, got {_got(value)}")
         [(verb, given)] = value.items()
         if verb not in VERBS:
             raise self.invalid((*field, verb), unknown_key(verb, VERBS))
-        read = self.lost if verb.startswith("lose-") else self.object
-        return Step(cast(Verb, verb), read((*field, verb), given))
+        read = self.lost if verb in ("evict", "lose-pod", "lose-node") else self.object
+        target = read((*field, verb), given)
+        if verb == "delete" and (policy := target.get("propagationPolicy", POLICIES[0])) not in POLICIES:
+            raise self.invalid((*field, verb, "propagationPolicy"), unknown_value(str(policy), POLICIES))
+        return Step(cast(Verb, verb), target)
 
     def object(self, field: Field, value: Any) -> Object:
         if isinstance(value, str):
@@ -196,7 +217,7 @@ class _Reader(NamedTuple):
         return str(value)
 
     def lost(self, field: Field, value: Any) -> Object:
-        """Read the pod that is lost, or the node: by its name, or by a pod on it."""
+        """Read the pod that is evicted or lost, or the node: by its name, or by a pod on it."""
         is_node = field[-1] == "lose-node"
         keys = ("name", "pod", "selector") if is_node else ("name", "selector")
         for key in value if isinstance(value, dict) else ():

@@ -38,16 +38,18 @@ def control_plane(
 ) -> tuple[Start, ...]:
     """The controllers, the scheduler, a kubelet for each node, and a `cloud` in which the nodes are instances.
 
-    Components that run elsewhere are left out by their names, which are those of their leases. `root_ca` has the certificates
-    with which pods verify the API server. `rules` say how the containers of some images behave. With `is_reversed`,
-    components and controllers take their turns in the opposite order.
+    Components that run elsewhere are left out by their names, which are those of their leases, and so are single controllers.
+    `root_ca` has the certificates with which pods verify the API server. `rules` say how the containers of some images behave.
+    With `is_reversed`, components and controllers take their turns in the opposite order.
     """
     found = machines(nodes) if isinstance(nodes, int) else nodes
     for machine in found:
         machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
     cloud = cloud or cloud_of(found)
-    masters = master(cloud, random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed)
+    masters = master(
+        cloud, random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed, without=without
+    )
     starts = [each.start for each in masters if each.lease not in without]
     starts += [partial(Kubelet, each) for each in found]
     return tuple(reversed(starts) if is_reversed else starts)

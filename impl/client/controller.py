@@ -105,6 +105,8 @@ class Controller(NamedTuple):
     """The keys that are reconciled at the start, such as that of a periodic pass, which continues by `after_s`."""
     custom: Callable[[View], Iterable[Watched]] = lambda _view: ()
     """Returns the custom resources to watch. A controller that has any must watch their definitions, too."""
+    flag_name: str = ""
+    """Its name in `--controllers`, if its service account is that of another controller."""
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from functools import partial
 from typing import NamedTuple
 
@@ -13,6 +13,7 @@ from kubeproof.impl.cloud import USER_AGENT, Cloud, Options, cloud_controllers
 from kubeproof.impl.cloud.provisioner import provisioner
 from kubeproof.impl.cloud.resources import Instance, Resources
 from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
 from kubeproof.impl.controllers import Options as ControllerOptions
 from kubeproof.impl.controllers import all_controllers, controllers
@@ -61,11 +62,13 @@ def master(
     is_complete: bool = False,
     has_rbac: bool = False,
     is_reversed: bool = False,
+    without: Collection[str] = (),
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
     A complete master also has what simulated and explored clusters leave out: a provisioner, further controllers, and Events.
-    With `is_reversed`, the controllers of each manager take their turns in the opposite order.
+    With `is_reversed`, the controllers of each manager take their turns in the opposite order. `without` names controllers
+    that run elsewhere, as `--controllers` does.
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
     of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers)
@@ -73,13 +76,15 @@ def master(
         of_cluster += (ROLE_AGGREGATION,)
     if is_complete:
         in_cloud += provisioner(cloud)
+    of_cluster = tuple(controller for controller in of_cluster if get_flag_name(controller) not in without)
+    in_cloud = tuple(controller for controller in in_cloud if get_flag_name(controller) not in without)
     if is_reversed:
         of_cluster, in_cloud = of_cluster[::-1], in_cloud[::-1]
     return (
-        Master("kube-controller-manager", partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
+        Master(CONTROLLER_MANAGER, partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
         Master(USER_AGENT, partial(ControllerManager, in_cloud, user_agent=USER_AGENT, bugs=bugs.client, patience=patience)),
         Master(
-            "kube-scheduler",
+            SCHEDULER,
             partial(SchedulerProcess, choose, configuration=configuration, bugs=bugs.scheduler),
             SCHEDULER_PERIOD_S,
         ),

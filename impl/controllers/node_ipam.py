@@ -22,7 +22,7 @@ Network = IPv4Network | IPv6Network
 def node_ipam(options: Options, bugs: Bugs) -> Controller:
     """The controller that divides `cluster_cidr`."""
     step = partial(_reconcile, ip_network(options.cluster_cidr), options.node_cidr_mask_size, bugs)
-    return Controller("node-controller", (Watched(NODES, partial(_all, bugs)),), step)
+    return Controller("node-controller", (Watched(NODES, partial(_all, bugs)),), step, flag_name="node-ipam-controller")
 
 
 def _all(bugs: Bugs, _view: View, change: Change) -> Iterable[str]:

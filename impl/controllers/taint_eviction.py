@@ -22,7 +22,12 @@ MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not
 
 def taint_eviction(bugs: Bugs) -> Controller:
     """The controller that evicts pods."""
-    return Controller("node-controller", (Watched(PODS, _pod), Watched(NODES, _pods)), partial(_reconcile, bugs))
+    return Controller(
+        "node-controller",
+        (Watched(PODS, _pod), Watched(NODES, _pods)),
+        partial(_reconcile, bugs),
+        flag_name="taint-eviction-controller",
+    )
 
 
 def _pod(_view: View, change: Change) -> Iterable[Key]:

@@ -7,6 +7,7 @@ import json
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from math import inf
 from random import Random
 from typing import NamedTuple
@@ -46,6 +47,7 @@ from kubeproof.impl.client.process import Handle, Running, Start
 from kubeproof.impl.client.requests import Resource, merge
 from kubeproof.impl.client.times import micro_timestamp, timestamp
 from kubeproof.impl.control_plane.components import cloud_of, machines
+from kubeproof.impl.control_plane.names import find_flag_names
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import POD_ADDRESSES
@@ -131,8 +133,15 @@ class Cluster:
         self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
         # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
         is_reversed = order == "reverse"
+        replaced = {*operator.replaces, *chain.from_iterable(map(find_flag_names, operator.replaces))}
         starts = control_plane(
-            self.machines, Random(0), root_ca=root_ca, rules=operator.images, is_reversed=is_reversed, cloud=cloud
+            self.machines,
+            Random(0),
+            without=replaced,
+            root_ca=root_ca,
+            rules=operator.images,
+            is_reversed=is_reversed,
+            cloud=cloud,
         )
         self.components = Components([partial(self._started, each) for each in starts], self.handler, lambda: self.now)
 

@@ -9,7 +9,7 @@ from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.node.stand_in import Rule
 
-Verb = Literal["create", "patch", "apply", "delete", "lose-pod", "lose-node"]
+Verb = Literal["create", "patch", "apply", "delete", "evict", "lose-pod", "lose-node"]
 Order = Literal["forward", "reverse"]
 """The order in which the built-in controllers take their turns."""
 ORDERS: tuple[Order, ...] = ("forward", "reverse")
@@ -25,8 +25,9 @@ ANY_NAME = "*"
 class Step(NamedTuple):
     """Something that a user or the environment does.
 
-    `value` is the object, the merge patch, or for `delete` its apiVersion, kind and name. `lose-pod` needs only `metadata`,
-    with a name or with labels, of whose pods the first is lost. `lose-node` names a node, or with the kind Pod a pod on it.
+    `value` is the object, the merge patch, or for `delete` its apiVersion, kind, name and optional `propagationPolicy`.
+    `evict` and `lose-pod` need only `metadata`, with a name or with labels, of whose pods the first is meant.
+    `lose-node` names a node, or with the kind Pod a pod on it.
     """
 
     verb: Verb
@@ -48,6 +49,9 @@ class Operator(NamedTuple):
     nodes: int = 3
     images: tuple[Rule, ...] = ()
     directory: str | None = None
+    replaces: tuple[str, ...] = ()
+    """What runs during the setup only, since the command stands in for it: kube-scheduler, kube-controller-manager, or
+    controllers by their names in `--controllers`."""
 
 
 class Point(NamedTuple):
@@ -104,6 +108,8 @@ class OperatorTest(NamedTuple):
     seed: int = 0
     patience_s: float = 5.0
     startup: frozenset[str] = frozenset()
+    timer_s: float = 0.0
+    """The longest time for which the operator delays its reaction to an event, as the Job controller does to batch them."""
 
     def actor(self, replica: int) -> str:
         """Return what sentences call a replica. Only after a pause are there two at the same time, which need numbers."""

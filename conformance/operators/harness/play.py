@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, 
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
-from kubeproof.conformance.operators.harness.steps import NotPossible, rejection, request_for, title
+from kubeproof.conformance.operators.harness.steps import NotPossible, is_taken, rejection, request_for, title
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
 
@@ -138,10 +138,9 @@ class Play:
             return str(problem)
         response = await self._lock_step.result(self._cluster.begin(request, Origin(USER, step.verb))[1])
         self._lock_step.disturb()
-        if response.code < 300:
-            return ""
-        self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
-        return rejection(response)
+        if response.code >= 300:
+            self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
+        return "" if is_taken(step, response) else rejection(response)
 
     async def _take_or_end(self) -> None:
         """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""

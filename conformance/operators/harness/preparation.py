@@ -40,7 +40,8 @@ def prepare(operator: Operator) -> Prepared:
 
 def _prepared(operator: Operator) -> Prepared:
     identity = certificate(LOOPBACK, datetime.now(UTC))
-    cluster, warnings = Cluster(operator, Snapshot(), identity.certificate.decode()), list[str]()
+    cluster = Cluster(operator._replace(replaces=()), Snapshot(), identity.certificate.decode())
+    warnings = list[str]()
     cluster.converge()
     for manifest in operator.setup:
         apply(_without_authorities(manifest), cluster.read, warnings.append)

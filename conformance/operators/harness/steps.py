@@ -34,6 +34,8 @@ def request_for(step: Step, cluster: Cluster) -> Request:
     if step.verb == "lose-pod":
         metadata = _pod(step.value, cluster)["metadata"]
         return delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)
+    if step.verb == "evict":
+        return _evict(_pod(step.value, cluster))
     if step.verb == "lose-node":
         return _lose_node(step.value, cluster)
     path = path_of(step.value, cluster.read)
@@ -48,7 +50,13 @@ def request_for(step: Step, cluster: Cluster) -> Request:
         case "apply":
             return Request("PATCH", path, QUERY, HEADERS, json.dumps(step.value).encode())
         case "delete":
-            return Request("DELETE", path, {"propagationPolicy": "Background"})  # as kubectl does, also for Jobs
+            # kubectl deletes in the background, also Jobs.
+            return Request("DELETE", path, {"propagationPolicy": step.value.get("propagationPolicy", "Background")})
+
+
+def is_taken(step: Step, response: Response) -> bool:
+    """Whether a step counts as taken. To refuse an eviction is what a disruption budget is for."""
+    return response.code < 300 or (step.verb == "evict" and response.code == 429)
 
 
 def rejection(response: Response) -> str:
@@ -72,6 +80,12 @@ def _pod(selection: Object, cluster: Cluster) -> Object:
     if not found:
         raise NotPossible(f"the namespace {namespace} has no such pod")
     return cluster.objects[min(found, key=lambda key: (age.get(key, -1), key))]
+
+
+def _evict(pod: Object) -> Request:
+    namespace, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"namespace": namespace, "name": name}}
+    return create(f"{PODS.path(namespace, name)}/eviction", eviction)
 
 
 def _lose_node(selection: Object, cluster: Cluster) -> Request:

@@ -73,6 +73,12 @@ accept: [{GROUP}]
     assert plan.invariants[0].kinds[0].group == "example.com"
 
 
+def test_replaced_controllers_get_the_names_of_the_flag(tmp_path: Path) -> None:
+    names = "daemon-set-controller, daemonset-controller, node-controller, kube-scheduler"
+    plan = read_plan(written(tmp_path, f"{STEPS}replaces: [{names}]\n"))
+    assert plan.replaces == ("daemonset-controller", "node-lifecycle-controller", "taint-eviction-controller", "kube-scheduler")
+
+
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
@@ -90,6 +96,13 @@ accept: [{GROUP}]
         (f"{STEPS}- delete: {SHOP.replace('name: a', 'name: a/b')}\n", "steps[1].delete.metadata.name: expected a name"),
         (f"{STEPS}- create: absent.yaml\n", "plan.yaml:3: steps[1].create: expected a file or folder"),
         (f"{STEPS}- lose-pod: {{name: a, selector: {{a: b}}}}\n", "steps[1].lose-pod: expected exactly one of name, selector"),
+        (
+            f"{STEPS}replaces: [jobs-controller]\n",
+            "replaces[0]: expected one of 30 names, got 'jobs-controller', did you mean job-",
+        ),
+        (f"{STEPS}replaces: job-controller\n", "replaces: expected a list"),
+        (f"{STEPS}- evict: {{pod: a}}\n", "steps[1].evict.pod: expected one of name, selector"),
+        (f"{STEPS}- delete: {SHOP[:-1]}, propagationPolicy: orphan}}\n", "got 'orphan', did you mean Orphan?"),
         (f"{STEPS}- lose-pod: {{selector: {{}}}}\n", "steps[1].lose-pod.selector: expected labels"),
         (f"{STEPS}setup: crds\n", "plan.yaml:3: setup: expected a list"),
         (f"{STEPS}setup: [{{kind: Namespace}}]\n", "plan.yaml:3: setup[0].apiVersion: expected"),
