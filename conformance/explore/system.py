@@ -207,11 +207,13 @@ class Narrated(NamedTuple):
     """A step for people: who takes it, and a sentence with all that it does.
 
     `conflict` names the objects that contradict each other after the step, if any. It follows the message of a violation.
+    `args` describe the step for tools, and are added to its event in a Run.
     """
 
     actor: str
     sentence: str
     conflict: str = ""
+    args: Mapping[str, object] = {}
 
 
 class Default(int):

@@ -111,8 +111,9 @@ def _events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
     events = [_event(model, action, state) for action, state in way]
-    for event, (actor, sentence, _) in zip(events, narrated(model, way), strict=False):
-        event.actor, event.args = actor, {**(event.args or {}), SENTENCE: sentence}
+    for event, step in zip(events, narrated(model, way), strict=False):
+        event.actor = step.actor
+        event.args = {**(event.args or {}), **step.args, SENTENCE: step.sentence}
     return events
 
 

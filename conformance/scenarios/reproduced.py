@@ -33,8 +33,9 @@ def reworded(recorded: Event, made: Event) -> Event:
     if args and isinstance(old, list) and len(old) == len(new):
         sends = [_text(one, other) if _receiver(one) == _receiver(other) else one for one, other in zip(old, new, strict=True)]
         args = args | {"sends": sends}
-    if args is not None and made.args and SENTENCE in made.args:  # earlier releases have none
-        args = args | {SENTENCE: made.args[SENTENCE]}
+    if args is not None and made.args and SENTENCE in made.args:
+        # A narration, in words or as data, is no part of the structure, and earlier releases have none.
+        args = made.args | {"sends": args.get("sends")}
     return msgspec.structs.replace(recorded, state=state, message=message, args=args)
 
 

@@ -8,6 +8,7 @@ scopes  aliases  dialogue         what it is shown, so that each call is remembe
 workloads  syncs  effects         what components can do, and the objects after that
 steps  faults                     what can happen
 properties  narration             guarantees and hazards, steps as sentences
+transcript                        steps as data
 informers                         the same cluster with the informers and caches of each process, which is far slower
 """
 

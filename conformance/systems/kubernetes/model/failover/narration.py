@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     USER,
     Task,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Transcript
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, running_containers
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, sentence
@@ -68,19 +69,22 @@ class _Narrator:
         self._numbers = count(1)
         self._terms = {MANAGER: 0, SCHEDULER: 0}
         self._former = dict(self._terms)
+        self._transcript = Transcript(self._process, self._name)
 
     def told(self, state: State, move: Move) -> Narrated:
         """Word a move, and go on to the state after it."""
         for token in [token for each in state.items for token in each.tokens]:
             self._name(token)
+        process = self._process(move.task, move.holder)
         actor, text = self._worded(state, move)
         if move.begun is not None and not move.begun.is_in_flight:
             text += f"; {self._missing(move.begun)}"
         text += "".join([f"; then {_removed(each)}" for each in move.removals])
         actor, text = self._named(actor), self._named(text)
+        step = self._transcript.start_step(state, move, process)
         for renaming in filter(None, move.renamings):
             self._names = {new: self._name(old) for old, new in renaming.items()}
-        return Narrated(actor, text, self._named(_running_twice(move.after)))
+        return Narrated(actor, text, self._named(_running_twice(move.after)), self._transcript.finish_step(step, move.after))
 
     def _named(self, text: str) -> str:
         return TOKEN.sub(lambda found: self._name(found[0]), text)
