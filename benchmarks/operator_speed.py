@@ -16,8 +16,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any, cast
 
-from kubeproof.conformance.operators.campaign import Campaign, is_starved
+from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
+from kubeproof.conformance.operators.learning import OperatorCampaign
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import Oracles
@@ -72,7 +73,7 @@ def alarms(file: str, command: Sequence[str], options: Options, count: int) -> i
     As in a campaign, a run in which a busy machine has cost the operator its Lease is repeated.
     """
     plan, limits = read_plan(file), Limits()
-    campaign = Campaign(plan, command, options._replace(only=None, replay=NO_FAULT), limits)
+    campaign = OperatorCampaign(plan, command, options._replace(only=None, replay=NO_FAULT), limits)
     campaign.run()
     assert campaign.probe
     first = 1 + max(each.test.seed for each in campaign.samples)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import re
+from functools import wraps
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -19,7 +20,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from kubeproof.conformance.workers.cluster import Cluster
 
@@ -31,48 +32,57 @@ def _pattern(_context: click.Context, _parameter: click.Parameter, text: str | N
         raise click.BadParameter(f"expected a regular expression: {error}") from None
 
 
+def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the options of a campaign, and those of every engine. The command receives Options and a Report."""
+
+    @click.option(
+        "--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try pairs of faults, the closest first."
+    )
+    @click.option(
+        "--patience",
+        type=float,
+        default=PATIENCE_S,
+        metavar="S",
+        help=f"A state has converged after S seconds without a write. Default: {PATIENCE_S:g}.",
+    )
+    @click.option("--only", metavar="REGEX", callback=_pattern, help="Run only the tests whose names match.")
+    @click.option("--replay", metavar="TEST", help="Run only the test of this name.")
+    @click.option(
+        "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
+    )
+    @click.option(
+        "--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: 6 to 12 for each processor."
+    )
+    @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same command has passed.")
+    @cluster_option
+    @engine_options
+    @wraps(command)
+    def with_options(
+        faults: int,
+        patience: float,
+        only: re.Pattern[str] | None,
+        replay: str | None,
+        out: str | None,
+        jobs: int | None,
+        resume: bool,
+        cluster: Cluster | None,
+        **arguments: Any,
+    ) -> int:
+        return command(options=Options(faults, None, patience, only, replay, out, jobs, cluster, resume), **arguments)
+
+    return with_options
+
+
 @click.command()
 @click.argument("plan")
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
-@click.option(
-    "--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try pairs of faults, the closest first."
-)
 @click.option("--service-account", metavar="NAMESPACE/NAME", help="Run the operator under the RBAC rules of this account.")
-@click.option(
-    "--patience",
-    type=float,
-    default=PATIENCE_S,
-    metavar="S",
-    help=f"A state has converged after S seconds without a write. Default: {PATIENCE_S:g}.",
-)
-@click.option("--only", metavar="REGEX", callback=_pattern, help="Run only the tests whose names match.")
-@click.option("--replay", metavar="TEST", help="Run only the test of this name.")
 @click.option(
     "--accept", "groups", multiple=True, metavar="GROUP", help="Record in the plan that this effect is intended. Repeatable."
 )
-@click.option(
-    "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
-)
-@click.option(
-    "--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: 6 to 12 for each processor."
-)
-@click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same operator has passed.")
-@cluster_option
-@engine_options
+@campaign_options
 def operator(
-    plan: str,
-    command: tuple[str, ...],
-    faults: int,
-    service_account: str | None,
-    patience: float,
-    only: re.Pattern[str] | None,
-    replay: str | None,
-    groups: tuple[str, ...],
-    out: str | None,
-    jobs: int | None,
-    resume: bool,
-    cluster: Cluster | None,
-    report: Report,
+    plan: str, command: tuple[str, ...], service_account: str | None, groups: tuple[str, ...], options: Options, report: Report
 ) -> int:
     """Test an unmodified operator with each crash, stale cache and change of leader.
 
@@ -96,14 +106,12 @@ def operator(
     if not command:
         configured = _configured(plan)
         context = click.get_current_context()
-        is_given = {name: context.get_parameter_source(name) is not ParameterSource.DEFAULT for name in ("faults", "patience")}
-        faults, patience = (
-            faults if is_given["faults"] else configured.faults,
-            patience if is_given["patience"] else configured.patience,
-        )
+        if context.get_parameter_source("faults") is ParameterSource.DEFAULT:
+            options = options._replace(faults=configured.faults)
+        if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
+            options = options._replace(patience_s=configured.patience)
         command, service_account = (*words_of(configured.command),), service_account or configured.service_account
-    options = Options(faults, service_account, patience, only, replay, out, jobs, cluster, resume)
-    job = _job(plan, command, options)
+    job = _job(plan, command, options._replace(service_account=service_account))
     return report.judge(job.kind, [plan], job.judge, job.lines)
 
 

@@ -1,4 +1,4 @@
-"""A campaign: fault-free runs, from which the expected states are learnt, then a test for each fault, and replays of failures."""
+"""A campaign: fault-free runs, then a test for each fault, and replays of failures. A subclass brings the oracles."""
 
 from __future__ import annotations
 
@@ -6,19 +6,19 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Container, Iterable, Iterator, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import count
 from pathlib import Path
 from zlib import crc32
 
-from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator, OperatorTest, Order
-from kubeproof.conformance.operators.harness.record import Denied, Record
+from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest, Order
+from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.operators.oracles import Finding, Oracles, happened, request_of
+from kubeproof.conformance.operators.oracles import Finding, happened, request_of
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -32,7 +32,6 @@ REPLAY_PATIENCE = 4
 """A replay waits this many times as long as a test, so that slow timers of the operator fire."""
 FAULT_FREE_RUNS = VOTERS
 """For each order of the built-in controllers."""
-SAMPLES_MAX = 24
 TESTS_PER_PROCESSOR, TESTS_PER_PROCESSOR_MAX = 6, 12
 """A test mostly waits, to be sure that it has converged. If it also waits for the operator's timers, more run at a time."""
 
@@ -59,14 +58,17 @@ def tests_per_processor(samples: Sequence[Record]) -> int:
     return min(TESTS_PER_PROCESSOR + round(2 * silence_s / processor_s if processor_s else 0), TESTS_PER_PROCESSOR_MAX)
 
 
-class Campaign:
-    """Runs the tests of an operator. What it has found is in its attributes, also after a limit has ended it."""
+class Campaign(ABC):
+    """Runs the tests of a plan. What it has found is in its attributes, also after a limit has ended it."""
 
-    def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
-        self.plan, self.options = plan, options
-        self.operator = Operator(
-            (*command,), plan.setup, plan.steps, plan.environment, options.service_account, plan.nodes, plan.images
-        )._replace(replaces=plan.replaces)
+    orders: tuple[Order, ...] = ORDERS
+    timer_s = 0.0
+    """As in an OperatorTest."""
+
+    def __init__(self, plan: Plan, tester: Tester, options: Options, limits: Limits) -> None:
+        self.plan = plan
+        self.options = options
+        self.operator = tester.operator
         self.ledger = Ledger()
         self.reference = Reference(json.dumps(plan.steps))
         self.samples: list[Record] = []
@@ -83,9 +85,7 @@ class Campaign:
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._limits = limits
-        self._has_pairs = options.faults > 1 or " + " in (options.replay or "")
-        self._tester = Tester(self.operator, plan.invariants, plan.accepted, has_pairs=self._has_pairs)
-        self._controlled: set[tuple[int | None, bool]] = set()
+        self._tester = tester
         self._seeds = count(1)
         self._kept: Unfinished[Pass] = Unfinished(self._identity(), Pass)
         if not options.resume:
@@ -105,15 +105,47 @@ class Campaign:
         by_order = self._learn()
         self._settle()
         found = [it for each in self.ledger.having(Status.CONFIRMED) if each.failure for it in each.failure.findings]
-        if any(each.property != NO_DENIED_REQUEST for each in found):
+        if any(map(self._spoils_tests, found)):
             self.stopped_by = "the plan fails without a fault"
         elif not any(write.point for record in self.samples for write in record.writes):
             self.stopped_by = "the operator writes nothing in these steps"
         elif not (self.options.replay or "").startswith(NO_FAULT):
-            self._test([Case((fault,), order) for order in ORDERS for fault in single_faults(self.operator, by_order[order])])
-            if self._has_pairs:
+            self._test([Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])])
+            if self.options.has_pairs:
                 self._test(self._pairs())
         self._kept.forget()
+
+    @abstractmethod
+    def replay_words(self, case: Case) -> list[str]:
+        """Return the words of the command that runs one test again."""
+
+    # ---- oracles
+
+    @abstractmethod
+    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+        """The findings that are not accepted, and what remains of the test if there are none."""
+
+    @abstractmethod
+    def _spoils_tests(self, finding: Finding) -> bool:
+        """Whether tests with faults say nothing if a run without any has this finding."""
+
+    def _relearn(self) -> None:  # noqa: B027
+        """Learn from the samples what the oracles compare each test with, if they need that."""
+
+    def _control(self) -> Task | None:
+        """A further run without a fault that the oracles need now."""
+        return None
+
+    def _controlled_by(self, outcome: Outcome) -> None:
+        """Use the outcome of such a run."""
+        self._without_fault(outcome)
+
+    def _without_fault(self, outcome: Outcome) -> None:
+        """Use a run in which no fault has happened."""
+        findings, _ = self._checked(outcome)
+        if findings:
+            entry = self.ledger.entries[Case((), outcome.record.test.order)]
+            self.ledger.failed(entry, Failure(outcome.record, outcome.broken, findings))
 
     # ---- without faults
 
@@ -124,18 +156,18 @@ class Campaign:
         [probed] = self._usable_outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
         self.probe = probed.record
         self._show("running the plan without faults")
-        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in ORDERS]
+        tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in self.orders]
         outcomes = sorted(self._usable_outcomes(tasks), key=lambda each: ORDERS.index(each.record.test.order))
         self.samples = [each.record for each in outcomes]
         # A timer that has barely fired in time here may be too late in a test.
         self.patience_s = max(self.patience_s, *(round(1.5 * each.longest_silence_s) for each in self.samples))
         self._relearn()
-        entries = {each.case.order: each for each in self.ledger.add(Case((), order) for order in ORDERS)}
+        entries = {each.case.order: each for each in self.ledger.add(Case((), order) for order in self.orders)}
         for outcome in outcomes:
             entry = entries[outcome.record.test.order]
             if entry.status is not Status.FAILED:
                 self._decide(entry, outcome, is_replay=False)
-        return {order: [each for each in self.samples if each.test.order == order] for order in ORDERS}
+        return {order: [each for each in self.samples if each.test.order == order] for order in self.orders}
 
     def _usable_outcomes(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
         """The outcomes of runs without a fault. Those that a busy machine has ended are repeated. Raises InvalidInput."""
@@ -157,22 +189,6 @@ class Campaign:
             message = f"RBAC denies the operator to {listed(sorted({*map(request_of, outcome.record.denied)}))}; {message}"
         line = self.plan.lines[step - 1] if step else None
         raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
-
-    def _relearn(self) -> None:
-        """Learn from all samples, and check the failures again: a new mask may explain them."""
-        self.reference = Reference.learnt(self.reference.literal, self.samples, self.patience_s)
-        for entry in self.ledger.having(Status.FAILED, Status.CONFIRMED):
-            assert entry.failure
-            record, broken, _ = entry.failure
-            findings, passed = self._checked(Outcome(record, broken))
-            if findings:
-                entry.failure = Failure(record, broken, findings)
-            elif not entry.case.faults:
-                self.ledger.passed(entry, passed)
-            else:
-                self.ledger.undecided(entry)
-        steps = {finding.step for finding, _ in self._wrong_states()}
-        self._controlled = {(step, is_patient) for step, is_patient in self._controlled if step in steps}
 
     # ---- with faults
 
@@ -236,45 +252,14 @@ class Campaign:
                     self._controlled_by(outcome)
                 self._show(self._progress())
 
-    def _control(self) -> Task | None:
-        """A run without a fault, at the pace of a test, up to a step after which a test has had a wrong state.
-
-        It waits there as long as a replay. If a timer fires meanwhile, a second run shows the state before that timer: the runs
-        from which the reference is learnt wait in every step, so the timer of an earlier step may have fired in all of them.
-        """
-        for finding, order in self._wrong_states():
-            is_patient = finding.step not in self.reference.timed
-            if (finding.step, is_patient) not in self._controlled:
-                self._controlled.add((finding.step, is_patient))
-                return self._task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
-        return None
-
-    def _wrong_states(self) -> list[tuple[Finding, Order]]:
-        firsts = [(first.failure.findings[0], first.case.order) for first, *_ in self.ledger.groups().values() if first.failure]
-        return [(finding, order) for finding, order in firsts if finding.differences]
-
-    def _controlled_by(self, outcome: Outcome) -> None:
-        record = outcome.record
-        # A slow timer may have set a field back, but it does not explain an object that nobody has written.
-        explained = self.reference.written_last(record) if record.longest_silence_s > self.patience_s else ()
-        is_usable = record.ending.step in self.reference.timed or not self._misses_step(self._checked(outcome)[0], explained)
-        if record.ending.reason == "unexpected-state" and is_usable:
-            self.samples.append(record)
-            self._relearn()
-        self._without_fault(outcome)
-
-    def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
-        """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
-        differences = ((it.step or 0, each) for it in findings for each in it.differences if each.object not in explained)
-        return any(self.reference.is_outdated(step, each) for step, each in differences)
-
     def _task(self, case: Case, *, is_patient: bool = False, is_retry: bool = False) -> Task:
         assert self.probe
         patience_s = self.patience_s * (REPLAY_PATIENCE if is_patient else 1)
         # After a lost response the state is the expected one although the retry, which may do harm, is still to come.
         waits = frozenset(fault.step for fault in case.faults if is_retry or fault.kind == "lose-response")
         seed = crc32(str(case).encode()) << 32 | next(self._seeds)
-        return Task(OperatorTest(case.faults, case.order, seed, patience_s, self.probe.startup), self.reference, waits)
+        test = OperatorTest(case.faults, case.order, seed, patience_s, self.probe.startup, self.timer_s)
+        return Task(test, self.reference, waits)
 
     # ---- outcomes
 
@@ -286,7 +271,9 @@ class Campaign:
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
         findings, passed = self._checked(outcome) if is_reached else ([], Pass())
         reason = record.ending.reason
-        is_pass = is_reached and (reason == "completed" or (bool(passed.accepted) and reason != "unexpected-state"))
+        is_pass = is_reached and (
+            reason == "completed" or (bool(passed.accepted or passed.hazards) and reason != "unexpected-state")
+        )
         if is_replay:
             self.ledger.replayed(entry)
         if findings:
@@ -307,21 +294,10 @@ class Campaign:
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:
         """Whether a test has failed only because it did not wait for a timer, which has fired in its replay."""
         assert entry.failure
-        return entry.failure.record.ending.reason == "unexpected-state" and replay.longest_silence_s > self.patience_s
-
-    def _without_fault(self, outcome: Outcome) -> None:
-        """Use a run in which no fault has happened: a text with other digits is one more sample, anything else a failure."""
-        findings, _ = self._checked(outcome)
-        differences = [each for finding in findings for each in finding.differences]
-        texts = [value for each in differences for value in (each.expected, each.got)]
-        has_digits = texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts)
-        if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
-            self.samples.append(outcome.record)
-            self._relearn()
-            findings, _ = self._checked(outcome)
-        if findings:
-            entry = self.ledger.entries[Case((), outcome.record.test.order)]
-            self.ledger.failed(entry, Failure(outcome.record, outcome.broken, findings))
+        eventual = {each.name for each in self.plan.invariants if each.is_eventual}
+        has_only_waited = all(each.property in eventual for each in entry.failure.findings)
+        has_given_up = has_only_waited or entry.failure.record.ending.reason == "unexpected-state"
+        return has_given_up and replay.longest_silence_s > self.patience_s
 
     def _of_first_fault(self, outcome: Outcome) -> None:
         """Record the failure of a pair that has ended before its second fault: the first one fails only sometimes."""
@@ -329,18 +305,6 @@ class Campaign:
         findings = self._checked(outcome)[0] if case.faults and case in self.ledger.entries else ()
         if findings:
             self.ledger.failed(self.ledger.entries[case], Failure(outcome.record, outcome.broken, findings))
-
-    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
-        """The findings that are not accepted, and what remains of the test if there are none."""
-        findings: list[Finding] = []
-        notes = outcome.notes
-        if not outcome.is_clean and not is_starved(outcome.record):
-            oracles = Oracles(self.plan.steps, self.reference)
-            findings, notes = oracles.check(outcome.record, outcome.broken)
-            findings += [other for each in findings if each.id in self.plan.accepted for other in oracles.behind(each)]
-        accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
-        denied: Sequence[Denied] = outcome.record.denied
-        return [each for each in findings if each.id not in accepted], Pass(notes, [*accepted.items()], denied, outcome.followers)
 
     # ---- workers
 

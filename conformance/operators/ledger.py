@@ -40,12 +40,16 @@ class Case(NamedTuple):
 
 
 class Pass(NamedTuple):
-    """What remains of a test that has passed. `accepted` has the id and the effect of each accepted finding."""
+    """What remains of a test that has passed. `accepted` has the id and the effect of each accepted finding.
+
+    `hazards` has the properties that it has violated as a release of Kubernetes is known to.
+    """
 
     notes: Sequence[str] = ()
     accepted: Sequence[tuple[str, str]] = ()
     denied: Sequence[Denied] = ()
     followers: Sequence[tuple[int, Fault]] = ()
+    hazards: Sequence[str] = ()
 
 
 class Failure(NamedTuple):

@@ -48,6 +48,11 @@ class Options(NamedTuple):
     resume: bool = False
     progress: Callable[[str], None] | None = None
 
+    @property
+    def has_pairs(self) -> bool:
+        """Whether tests with two faults are wanted."""
+        return self.faults > 1 or " + " in (self.replay or "")
+
     def require_valid(self) -> None:
         """Raise InvalidInput for a value that is out of range."""
         if self.faults not in (1, 2):

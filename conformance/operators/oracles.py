@@ -56,8 +56,7 @@ class Oracles(NamedTuple):
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = happened(record)
         found = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
-        for rule, (step, sentence) in record.violated_rules.items():
-            found.append(Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step))
+        found += of_rules(record)
         if newer := sorted(run.newer - reference.newer):
             effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
             found.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
@@ -165,6 +164,12 @@ def happened(record: Record) -> tuple[Fault, ...]:
 def invariant(name: str, step: int) -> Finding:
     """The finding that an invariant of the plan is violated."""
     return Finding.of(name, [name], f"the invariant {name} is violated in step {step}", step)
+
+
+def of_rules(record: Record) -> Iterator[Finding]:
+    """The findings that rules of Kubernetes are violated."""
+    for rule, (step, sentence) in record.violated_rules.items():
+        yield Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
 
 
 def ending_of(record: Record) -> Iterator[Finding]:

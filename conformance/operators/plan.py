@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, cast, get_args
 
-from kubeproof.conformance.operators.harness.inputs import Step, Verb
+from kubeproof.conformance.operators.harness.inputs import Operator, Step, Verb
+from kubeproof.conformance.operators.hazards import CONDITIONS, Hazard
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import unknown_key, unknown_value
@@ -21,7 +22,7 @@ from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.node.stand_in import Rule
 
-KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept", "replaces")
+KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept", "replaces", "hazards")
 VERBS = get_args(Verb)
 POLICIES = ("Background", "Foreground", "Orphan")
 NODES_MAX = 50
@@ -54,6 +55,13 @@ class Plan(NamedTuple):
     accepted: frozenset[str]
     replaces: tuple[str, ...] = ()
     """As in an Operator."""
+    hazards: Mapping[str, Hazard] = {}
+
+    def operator(self, command: Sequence[str], service_account: str | None = None) -> Operator:
+        """Return what all tests of a command share."""
+        return Operator(
+            (*command,), self.setup, self.steps, self.environment, service_account, self.nodes, self.images, None, self.replaces
+        )
 
 
 def read_plan(file: str) -> Plan:
@@ -66,6 +74,12 @@ def read_plan(file: str) -> Plan:
     reader = _Reader(file, documents[0].origin)
     reader.require_unique_keys((), documents[0])
     return reader.plan(documents[0].value)
+
+
+def read_hazards(file: str) -> dict[str, Hazard]:
+    """Read a file that has only the `hazards` of a plan. Raises InvalidInput."""
+    [document] = read_documents(file, Limits())
+    return _Reader(file, document.origin).read_hazards(document.value["hazards"])
 
 
 class _Reader(NamedTuple):
@@ -105,6 +119,7 @@ class _Reader(NamedTuple):
             tuple(each.resolved(kinds) for each in invariants),
             frozenset(self.group(field, each) for field, each in self.items(value, "accept")),
             self.read_replaced(self.items(value, "replaces")),
+            self.read_hazards(value.get("hazards")),
         )
 
     def invalid(self, field: Field, problem: str) -> InvalidInput:
@@ -183,6 +198,25 @@ class _Reader(NamedTuple):
             else:
                 raise self.invalid(field, unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ACCOUNTS)))
         return tuple(dict.fromkeys(names))
+
+    def read_hazards(self, value: Any) -> dict[str, Hazard]:
+        if not isinstance(value, dict | None):
+            raise self.invalid(("hazards",), f"expected the names of properties with their hazards, got {_got(value)}")
+        return {name: self.read_hazard(("hazards", name), given) for name, given in (value or {}).items()}
+
+    def read_hazard(self, field: Field, value: Any) -> Hazard:
+        if not isinstance(value, dict):
+            raise self.invalid(field, f"expected `when` and `effect`, got {_got(value)}")
+        for key in value:
+            if key not in Hazard._fields:
+                raise self.invalid((*field, key), unknown_key(key, Hazard._fields))
+        when = value.get("when")
+        conditions: list[Any] = when if isinstance(when, list) and when else [when]
+        for condition in conditions:
+            if condition not in CONDITIONS:
+                raise self.invalid((*field, "when"), f"expected some of {', '.join(CONDITIONS)}, got {_got(condition)}")
+        see = self.text((*field, "see"), value["see"], "a page or a report") if "see" in value else None
+        return Hazard(frozenset(conditions), self.text((*field, "effect"), value.get("effect"), "a sentence"), see)
 
     def step(self, field: Field, value: Any) -> Step:
         if not isinstance(value, dict) or len(value) != 1:

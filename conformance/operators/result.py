@@ -6,6 +6,7 @@ import shlex
 import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from importlib.util import find_spec
 from ipaddress import ip_address
 from pathlib import Path
@@ -14,8 +15,9 @@ from typing import Any
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.groups import by_cause, explained, simplest, timeline
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, ORDERS, Point
-from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
-from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.learning import OperatorCampaign
+from kubeproof.conformance.operators.ledger import REPLAYS, Entry, Status
+from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import request_of
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, PROPERTIES
@@ -34,19 +36,29 @@ DECIDED = Status.PASSED, Status.FAILED, Status.CONFIRMED
 
 def check_operator(file: str, command: Sequence[str], options: Options, limits: Limits) -> Result:
     """Run the campaign of a plan. Raises InvalidInput, also if the operator fails without a fault."""
-    begun = time.perf_counter()
     options.require_valid()
     plan = read_plan(file)
     if not (command and command[0]):
         raise InvalidInput(file, None, "expected the command that starts the operator")
+    if plan.hazards:
+        raise InvalidInput(file, None, "hazards: only `kubeproof conform` reads them; for an operator, use `accept`")
+    campaign = OperatorCampaign(plan, command, options, limits)
+    result = run_campaign(campaign, KIND)
+    return replace(result, details={**result.details, **_properties(campaign, result.verdict, result.message)})
+
+
+def run_campaign(campaign: Campaign, kind: str) -> Result:
+    """Run a campaign, and return its result without the verdicts of the single properties. Raises InvalidInput."""
+    begun = time.perf_counter()
+    options = campaign.options
     if options.out is not None:
         try:
             Path(options.out).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise InvalidInput("--out", None, f"cannot create {options.out}: {error.strerror}") from None
     if not all(map(find_spec, ("cryptography", "httptools", "psutil", "uvicorn"))):
-        raise InvalidInput("kubeproof operator", None, f"needs the extra `server`: {how_to_get('server')}")
-    campaign, interruption = Campaign(plan, command, options, limits), None
+        raise InvalidInput(f"kubeproof {kind}", None, f"needs the extra `server`: {how_to_get('server')}")
+    interruption = None
     try:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
@@ -80,31 +92,21 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
         "runs": campaign.runs,
         "processor_seconds": round(campaign.processor_s, 2),
         "violations": [_violation(campaign, group) for group in violated],
-        **_properties(campaign, verdict, message),
     }
-    return Result(
-        file, KIND, verdict, violated[0]["property"] if violated else None, message, time.perf_counter() - begun, details
-    )
+    first = violated[0]["property"] if violated else None
+    return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - begun, details)
 
 
 def _group(campaign: Campaign, members: Sequence[Entry]) -> dict[str, Any]:
     """Explain a group, and write its whole timeline with the operator's log if there is a folder for that."""
     first = simplest(members)
-    group = explained(members, _replay(campaign, first.case))
+    group = explained(members, shlex.join(campaign.replay_words(first.case)))
     if campaign.options.out is not None and first.failure:
         group["file"] = path = str(Path(campaign.options.out, f"{group['id']}.txt"))
         events = (f"step {each.step}  {each.kind:<8}  {each.text}" for each in timeline(first.failure.record))
         with replacing(path) as file:
             file.write("\n".join([_caused(group), str(group["replay"]), "", *events, ""]).encode(errors="replace"))
     return group
-
-
-def _replay(campaign: Campaign, case: Case) -> str:
-    options, file = campaign.options, campaign.plan.file
-    words = ["kubeproof", KIND, f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
-    words += ["--service-account", options.service_account] if options.service_account else []
-    words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
-    return shlex.join([*words, "--", *campaign.operator.command])
 
 
 def _caused(group: Mapping[str, Any]) -> str:

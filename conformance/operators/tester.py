@@ -67,7 +67,7 @@ class Tester:
     def __init__(self, operator: Operator, invariants: Sequence[Invariant], accepted: frozenset[str], *, has_pairs: bool) -> None:
         self.operator, self.invariants, self.accepted = operator, invariants, accepted
         self._has_pairs = has_pairs
-        self._harness: Harness | None = None
+        self._harnesses: dict[tuple[str, ...], Harness] = {}
         self._prepared: Prepared | None = None
 
     def prepare(self) -> None:
@@ -81,52 +81,92 @@ class Tester:
         return vars(self) | {"_prepared": None}
 
     def __call__(self, task: Task) -> Outcome:
-        from kubeproof.conformance.operators.harness.runner import Harness
-
-        if self._harness is None:
-            _become_worker()
-            # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
-            # private, and must outlast the task.
-            of_task, tempfile.tempdir = tempfile.tempdir, None
-            try:
-                self._harness = Harness(self.operator, self._prepared)
-            finally:
-                tempfile.tempdir = of_task
-        harness = self._harness
+        harness = self._get_harness(self.operator)
         judge = _Judge(self, task, harness.objects)
         record = harness.run(task.test, judge)
-        for step, state in enumerate(record.states):
-            for name in judge.unmet(step, state) if state is not None else ():
-                judge.broken.setdefault(name, step)
-        outcome = Outcome(record, judge.broken)
+        judge.check_states(record)
+        outcome = Outcome(record, judge.broken, followers=self._find_followers(record))
         if not happened(record) or record.ending.reason != "completed":
             return outcome
-        if self._has_pairs and len(task.test.faults) == 1:
-            outcome = outcome._replace(followers=_followers(self.operator, record))
         findings, notes = judge.oracles.check(record, judge.broken, judge.normalised(record))
         if findings:
             return outcome
         return outcome._replace(record=record._replace(states=(), writes=(), timeline=()), is_clean=True, notes=notes)
 
+    def _get_harness(self, operator: Operator) -> Harness:
+        """Return this worker's harness for the operator, or for another command in the same cluster."""
+        from kubeproof.conformance.operators.harness.runner import Harness
 
-class _Judge:
-    """Tells the harness when a step is over, and when a test has failed."""
+        if not self._harnesses:
+            _become_worker()
+        if operator.command not in self._harnesses:
+            # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
+            # private, and must outlast the task.
+            of_task, tempfile.tempdir = tempfile.tempdir, None
+            try:
+                self._harnesses[operator.command] = Harness(operator, self._prepared)
+            finally:
+                tempfile.tempdir = of_task
+        return self._harnesses[operator.command]
 
-    def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
-        self.oracles = Oracles(tester.operator.steps, task.reference)
+    def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
+        from kubeproof.conformance.operators.harness.faults import second_faults
+
+        is_single = len(record.test.faults) == len(happened(record)) == 1
+        if not (self._has_pairs and is_single and record.ending.reason == "completed"):
+            return []
+        later = [write for write in record.writes[record.reached[0] :] if write.actor == OPERATOR and write.point]
+        distances = {write.point: number for number, write in enumerate(later)}
+        return [
+            (distances.get(fault.point, sum(write.step < fault.step for write in later)), fault)
+            for fault in second_faults(self.operator, record)
+        ]
+
+
+class InvariantJudge:
+    """Checks the invariants of a plan in one test. `broken` has the violated ones, each with its step."""
+
+    def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object]) -> None:
         self.broken: dict[str, int] = {}
-        self._tester, self._task, self._setup = tester, task, setup
-        self._observer = Observer(task.reference.random_names, task.reference.literal)
+        self._invariants = invariants
+        self._setup = setup
         self._is_first = True
-        self._judged: dict[int, tuple[State, states.State]] = {}
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
-        self._observer.follow(write)
-        for each in self._tester.invariants:
+        """Note the invariants that do not hold after a write. None of them ends the test."""
+        for each in self._invariants:
             is_affected = self._is_first or write.key.resource in map(_resource, each.kinds)
             if not each.is_eventual and is_affected and not each.holds(partial(_of_kind, objects)):
                 self.broken.setdefault(each.name, write.step)
         self._is_first = False
+        return ()
+
+    def unmet(self, step: int, state: State) -> list[str]:
+        """The invariants that must hold once a step has converged, and do not."""
+        eventual = [each for each in self._invariants if each.is_eventual and step]
+        objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
+        return [each.name for each in eventual if not each.holds(partial(_of_kind, objects))]
+
+    def check_states(self, record: Record) -> None:
+        """Note the invariants that the converged states of a test do not meet."""
+        for step, state in enumerate(record.states):
+            for name in self.unmet(step, state) if state is not None else ():
+                self.broken.setdefault(name, step)
+
+
+class _Judge(InvariantJudge):
+    """Tells the harness when a step is over, and when a test has failed."""
+
+    def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
+        super().__init__(tester.invariants, setup)
+        self.oracles = Oracles(tester.operator.steps, task.reference)
+        self._tester, self._task = tester, task
+        self._observer = Observer(task.reference.random_names, task.reference.literal)
+        self._judged: dict[int, tuple[State, states.State]] = {}
+
+    def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
+        self._observer.follow(write)
+        super().violated(objects, write)
         return [name for name in self.broken if self._ends_test(name)]
 
     def expects(self, step: int, state: State) -> bool | None:
@@ -146,12 +186,6 @@ class _Judge:
     def normalised(self, record: Record) -> dict[int, states.State]:
         """The states of the test that were judged, by their steps."""
         return {step: found for step, (state, found) in self._judged.items() if record.states[step : step + 1] == (state,)}
-
-    def unmet(self, step: int, state: State) -> list[str]:
-        """The invariants that must hold once a step has converged, and do not."""
-        eventual = [each for each in self._tester.invariants if each.is_eventual and step]
-        objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
-        return [each.name for each in eventual if not each.holds(partial(_of_kind, objects))]
 
     def _ends_test(self, name: str) -> bool:
         """The runs from which the reference is learnt must be complete."""
@@ -182,14 +216,3 @@ def _resource(kind: Kind) -> str:
 def _of_kind(objects: Mapping[Key, Object], kind: Kind) -> list[Object]:
     resource = _resource(kind)
     return [value for key, value in objects.items() if key.resource == resource]
-
-
-def _followers(operator: Operator, record: Record) -> list[tuple[int, Fault]]:
-    from kubeproof.conformance.operators.harness.faults import second_faults
-
-    later = [write for write in record.writes[record.reached[0] :] if write.actor == OPERATOR and write.point]
-    distances = {write.point: number for number, write in enumerate(later)}
-    return [
-        (distances.get(fault.point, sum(write.step < fault.step for write in later)), fault)
-        for fault in second_faults(operator, record)
-    ]

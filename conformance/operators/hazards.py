@@ -1,0 +1,36 @@
+"""Known hazards: properties that a release of Kubernetes violates under certain conditions, and the conditions of each fault."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Literal, NamedTuple, get_args
+
+from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
+
+Condition = Literal["former-leader", "stale-cache", "restart", "error", "always"]
+CONDITIONS: tuple[Condition, ...] = get_args(Condition)
+OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
+    "kill-before": ("restart",),
+    "kill-after": ("restart",),
+    "down": ("restart",),
+    "reject": ("error",),
+    "lose-response": ("error",),
+    "lag": ("stale-cache",),
+    "hold": ("stale-cache",),
+    "expire": ("stale-cache",),
+    "stale-restart": ("stale-cache", "restart"),
+    # The successor starts without the memory of its predecessor, whose cache is as old as the pause.
+    "pause": ("former-leader", "stale-cache", "restart"),
+}
+
+
+class Hazard(NamedTuple):
+    """A violation that is expected `when` one of these conditions is met. `see` names a page or a report about it."""
+
+    when: frozenset[Condition]
+    effect: str
+    see: str | None = None
+
+    def is_expected(self, faults: Iterable[Fault]) -> bool:
+        """Whether these faults bring about one of its conditions."""
+        return "always" in self.when or any(self.when.intersection(OF_FAULTS[fault.kind]) for fault in faults)

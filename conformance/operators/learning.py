@@ -1,0 +1,110 @@
+"""The campaign of an operator: it learns the expected states from runs without faults, and compares each test with them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Sequence
+
+from kubeproof.conformance.operators.campaign import Campaign, is_starved
+from kubeproof.conformance.operators.harness.inputs import Order
+from kubeproof.conformance.operators.harness.record import Denied
+from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
+from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.oracles import Finding, Oracles
+from kubeproof.conformance.operators.plan import Plan
+from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.operators.tester import Outcome, Task, Tester
+from kubeproof.conformance.run.limits import Limits
+
+SAMPLES_MAX = 24
+
+
+class OperatorCampaign(Campaign):
+    """Runs the tests of an operator."""
+
+    def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
+        operator = plan.operator(command, options.service_account)
+        super().__init__(plan, Tester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs), options, limits)
+        self._controlled: set[tuple[int | None, bool]] = set()
+
+    def replay_words(self, case: Case) -> list[str]:
+        """Return the words of the command that runs one test again."""
+        options, file = self.options, self.plan.file
+        words = ["kubeproof", "operator", f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
+        words += ["--service-account", options.service_account] if options.service_account else []
+        words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
+        return [*words, "--", *self.operator.command]
+
+    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+        findings: list[Finding] = []
+        notes = outcome.notes
+        if not outcome.is_clean and not is_starved(outcome.record):
+            oracles = Oracles(self.plan.steps, self.reference)
+            findings, notes = oracles.check(outcome.record, outcome.broken)
+            findings += [other for each in findings if each.id in self.plan.accepted for other in oracles.behind(each)]
+        accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
+        denied: Sequence[Denied] = outcome.record.denied
+        return [each for each in findings if each.id not in accepted], Pass(notes, [*accepted.items()], denied, outcome.followers)
+
+    def _spoils_tests(self, finding: Finding) -> bool:
+        return finding.property != NO_DENIED_REQUEST
+
+    def _relearn(self) -> None:
+        """Learn from all samples, and check the failures again: a new mask may explain them."""
+        self.reference = Reference.learnt(self.reference.literal, self.samples, self.patience_s)
+        for entry in self.ledger.having(Status.FAILED, Status.CONFIRMED):
+            assert entry.failure
+            record, broken, _ = entry.failure
+            findings, passed = self._checked(Outcome(record, broken))
+            if findings:
+                entry.failure = Failure(record, broken, findings)
+            elif not entry.case.faults:
+                self.ledger.passed(entry, passed)
+            else:
+                self.ledger.undecided(entry)
+        steps = {finding.step for finding, _ in self._wrong_states()}
+        self._controlled = {(step, is_patient) for step, is_patient in self._controlled if step in steps}
+
+    def _without_fault(self, outcome: Outcome) -> None:
+        """Use a run in which no fault has happened: a text with other digits is one more sample, anything else a failure."""
+        findings, _ = self._checked(outcome)
+        differences = [each for finding in findings for each in finding.differences]
+        texts = [value for each in differences for value in (each.expected, each.got)]
+        has_digits = texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts)
+        if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
+            self.samples.append(outcome.record)
+            self._relearn()
+        super()._without_fault(outcome)
+
+    def _control(self) -> Task | None:
+        """A run without a fault, at the pace of a test, up to a step after which a test has had a wrong state.
+
+        It waits there as long as a replay. If a timer fires meanwhile, a second run shows the state before that timer: the runs
+        from which the reference is learnt wait in every step, so the timer of an earlier step may have fired in all of them.
+        """
+        for finding, order in self._wrong_states():
+            is_patient = finding.step not in self.reference.timed
+            if (finding.step, is_patient) not in self._controlled:
+                self._controlled.add((finding.step, is_patient))
+                return self._task(Case((), order), is_patient=is_patient)._replace(last=finding.step)
+        return None
+
+    def _wrong_states(self) -> list[tuple[Finding, Order]]:
+        firsts = [(first.failure.findings[0], first.case.order) for first, *_ in self.ledger.groups().values() if first.failure]
+        return [(finding, order) for finding, order in firsts if finding.differences]
+
+    def _controlled_by(self, outcome: Outcome) -> None:
+        record = outcome.record
+        # A slow timer may have set a field back, but it does not explain an object that nobody has written.
+        explained = self.reference.written_last(record) if record.longest_silence_s > self.patience_s else ()
+        is_usable = record.ending.step in self.reference.timed or not self._misses_step(self._checked(outcome)[0], explained)
+        if record.ending.reason == "unexpected-state" and is_usable:
+            self.samples.append(record)
+            self._relearn()
+        self._without_fault(outcome)
+
+    def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
+        """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
+        differences = ((it.step or 0, each) for it in findings for each in it.differences if each.object not in explained)
+        return any(self.reference.is_outdated(step, each) for step, each in differences)
