@@ -18,6 +18,7 @@ setup(
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
+        "kubeproof.conformance.conform": ["hazards.yaml", "plans/*/*.yaml"],
         "kubeproof.conformance.nodes": ["*.schema.json"],
         "kubeproof.conformance.nodes.etcd_raft_go": ["*.go", "go.mod", "go.sum"],
         "kubeproof.conformance.nodes.hashicorp_raft": ["*.go", "go.mod", "go.sum"],

@@ -10,6 +10,7 @@ import click
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
 from kubeproof.conformance.cli.sarif import relative
+from kubeproof.conformance.report.components import component_lines
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.hazards import summary_of
 from kubeproof.conformance.report.operators import operator_lines
@@ -45,6 +46,8 @@ def _lines(result: Result) -> list[str]:
         return exploration_lines(result)
     if result.kind == "operator":
         return operator_lines(result)
+    if "component" in result.details:
+        return component_lines(result)
     if not event_of(result):
         return check_lines(result)
     from kubeproof.conformance.report.manifests import closing_lines, manifests_lines

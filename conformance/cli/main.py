@@ -17,6 +17,7 @@ from kubeproof.conformance.cli.adapters import adapters
 from kubeproof.conformance.cli.bugs import bugs
 from kubeproof.conformance.cli.check import check
 from kubeproof.conformance.cli.compare import compare
+from kubeproof.conformance.cli.conform import conform
 from kubeproof.conformance.cli.doctor import doctor
 from kubeproof.conformance.cli.explore import explore
 from kubeproof.conformance.cli.failover_time import failover_time
@@ -47,6 +48,7 @@ GROUPS = {
         verify,
         manifests,
         operator,
+        conform,
         check,
         report,
         record,
@@ -131,6 +133,7 @@ def cli() -> None:
     Examples:
       helm template . | kubeproof manifests -      what can a rollout, a drain or a lost zone do to this chart?
       kubeproof operator plan.yaml -- ./manager    does this operator survive crashes, stale caches and failovers?
+      kubeproof conform controller-manager         does this build of Kubernetes survive them?
       kubeproof report logs/                       what happened in this cluster?
       kubeproof check trace.ndjson                 does this trace follow Raft?
       kubeproof explore failover                   what can happen when a leader of the control plane fails?

@@ -32,12 +32,12 @@ def operator_lines(result: Result) -> list[str]:
         lines += [*([""] if lines else []), *_group(group)]
     lines += [""] if groups else []
     if result.verdict is not Verdict.HOLDS and details["coverage"]:
-        lines += _labelled("covered", [details["covered"]])
-    lines += _labelled("missing", details["gaps"] if result.verdict is Verdict.VIOLATED else ())
-    lines += _labelled("denied", [each["message"] for each in details["denied"]])
-    lines += _labelled("accepted", [each["message"] for each in details["accepted"]])
-    lines += _labelled("masked", details["masks"])
-    lines += _labelled("notes", _cut(details["notes"], ITEMS_MAX))
+        lines += labelled("covered", [details["covered"]])
+    lines += labelled("missing", details["gaps"] if result.verdict is Verdict.VIOLATED else ())
+    lines += labelled("denied", [each["message"] for each in details["denied"]])
+    lines += labelled("accepted", [each["message"] for each in details["accepted"]])
+    lines += labelled("masked", details["masks"])
+    lines += labelled("notes", cut(details["notes"], ITEMS_MAX))
     return [first, *(f"{INDENT}{printable(line)}".rstrip() for line in lines)]
 
 
@@ -47,7 +47,7 @@ def _group(group: Mapping[str, Any]) -> Iterator[str]:
     parts = {
         "fault": [group["fault"] or "none", *alike],
         "writes": _narrow(_writes(group["timeline"])),
-        "diff": _narrow(_cut(group["diff"], DIFF_MAX)),
+        "diff": _narrow(cut(group["diff"], DIFF_MAX)),
         "also": _narrow(group["also"]),
         "denied": [] if group["property"] == NO_DENIED_REQUEST else _narrow(group["denied"]),
         "log": _narrow(group["log"] if len(group["log"]) <= LOG_MAX else [*group["log"][:3], "...", *group["log"][-2:]]),
@@ -56,7 +56,7 @@ def _group(group: Mapping[str, Any]) -> Iterator[str]:
         "related": [line for each in group["related"] for line in _related(each)],
     }
     for label, texts in parts.items():
-        yield from (f"  {line}" for line in _labelled(label, texts))
+        yield from (f"  {line}" for line in labelled(label, texts))
 
 
 def _related(group: Mapping[str, Any]) -> list[str]:
@@ -75,11 +75,13 @@ def _writes(timeline: Sequence[Mapping[str, Any]]) -> list[str]:
     return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
 
 
-def _labelled(label: str, texts: Sequence[str]) -> list[str]:
+def labelled(label: str, texts: Sequence[str]) -> list[str]:
+    """Return the texts as lines, the first with the label."""
     return [f"{'' if number else f'{label}:':<10}{text}" for number, text in enumerate(texts)]
 
 
-def _cut(texts: Sequence[str], most: int) -> Sequence[str]:
+def cut(texts: Sequence[str], most: int) -> Sequence[str]:
+    """Return at most so many lines, the last of which counts those that are omitted."""
     return texts if len(texts) <= most else [*texts[: most - 1], f"... and {len(texts) - most + 1} more"]
 
 

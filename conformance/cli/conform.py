@@ -1,0 +1,93 @@
+"""`kubeproof conform`: check a real controller manager, scheduler or store."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from kubeproof.conformance.cli.operator import campaign_options
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.report.components import component_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.conform.components import Component
+
+HELP = """Test an unmodified {title} with each crash, stale cache and change of leader.
+
+PLAN is a YAML file as for `kubeproof operator`, or the name of a plan that ships; without any, all of those run. COMMAND starts
+the {title}, and gets the flags of kube-{name} that the tests need. The default is the one on the PATH.
+
+\b
+Examples:
+  kubeproof conform {name}
+  kubeproof conform {name} {plan} --only '^pause' -- ./my-fork --feature-gates=MyGate=true
+"""
+
+
+@click.group()
+def conform() -> None:
+    """Test a real controller manager, scheduler or store."""
+
+
+class _WithCommand(click.Command):
+    """Takes the words after `--` apart from the plans, since click would join them."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        end = args.index("--") if "--" in args else len(args)
+        rest = super().parse_args(ctx, args[:end])
+        ctx.params["command"] = tuple(args[end + 1 :])
+        return rest
+
+
+def _add_command(name: str, example: str) -> None:
+    @conform.command(name, cls=_WithCommand, help=HELP.format(name=name, title=name.replace("-", " "), plan=example))
+    @click.argument("plans", nargs=-1, metavar="[PLAN]... [-- COMMAND...]")
+    @click.option("--list", "is_listing", is_flag=True, help="List the plans that ship, with their files.")
+    @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
+    @click.option("--no-flags", is_flag=True, help="Add no flags to COMMAND. It finds the cluster by $KUBECONFIG.")
+    @campaign_options
+    def check(
+        plans: tuple[str, ...],
+        command: tuple[str, ...],
+        is_listing: bool,
+        forbids: tuple[str, ...],
+        no_flags: bool,
+        options: Options,
+        report: Report,
+    ) -> int:
+        from kubeproof.conformance.conform.campaign import Subject
+        from kubeproof.conformance.conform.components import COMPONENTS
+        from kubeproof.conformance.conform.result import KIND, check_component
+
+        component = COMPONENTS[name]
+        if is_listing:
+            _list_plans(component)
+            return 0
+        subject = Subject(component, (*component.require_command(command),), no_flags, frozenset(forbids))
+        plans = plans or (*component.find_plans(),)
+
+        def judge(plan: str, limits: Limits) -> Result:
+            title = f"{plan} ({plans.index(plan) + 1} of {len(plans)})"
+            out = None if options.out is None else str(Path(options.out, re.sub(r"\W+", "-", plan).strip("-")))
+            with progress() as show:
+                shown = (lambda text: show(f"{title}: {text}")) if show else None
+                return check_component(plan, subject, options._replace(progress=shown, out=out), limits)
+
+        return report.judge(KIND, plans, judge, component_lines)
+
+
+def _list_plans(component: Component) -> None:
+    for name, path in component.find_plans().items():
+        title = path.read_text(encoding="utf-8").partition("\n")[0].removeprefix("# ")
+        click.echo(f"{name}: {title}\n    {path}")
+
+
+_add_command("controller-manager", "statefulset")
+_add_command("scheduler", "binding")

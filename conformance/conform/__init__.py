@@ -1,0 +1,1 @@
+"""`kubeproof conform`: real components of a control plane, checked against what Kubernetes needs of them."""

@@ -1,0 +1,92 @@
+"""The campaign of a controller manager or scheduler: that of an operator, with other oracles and with known hazards."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.components import Component, add_flags, get_batching_s
+from kubeproof.conformance.conform.tester import ComponentTester, list_findings
+from kubeproof.conformance.operators.campaign import Campaign, is_starved
+from kubeproof.conformance.operators.harness.inputs import ORDERS
+from kubeproof.conformance.operators.hazards import Hazard
+from kubeproof.conformance.operators.ledger import Case, Pass, Status
+from kubeproof.conformance.operators.options import PATIENCE_S, Options
+from kubeproof.conformance.operators.oracles import Finding, happened
+from kubeproof.conformance.operators.plan import Plan, read_hazards
+from kubeproof.conformance.operators.tester import Outcome
+from kubeproof.conformance.run.limits import Limits
+
+HAZARDS = Path(__file__).with_name("hazards.yaml")
+
+
+class Subject(NamedTuple):
+    """What the user has asked to check. A command that `has_own_flags` is run as it is. `forbidden` hazards are violations."""
+
+    component: Component
+    command: tuple[str, ...]
+    has_own_flags: bool = False
+    forbidden: frozenset[str] = frozenset()
+
+
+class ComponentCampaign(Campaign):
+    """Runs the tests of a component. `name` is the plan as the user has named it."""
+
+    orders = ORDERS[:1]
+    """The other order would double the cost, and only changes the turns of components that are not under test."""
+
+    def __init__(self, name: str, plan: Plan, subject: Subject, options: Options, limits: Limits) -> None:
+        self.name = name
+        self.subject = subject
+        self.hazards = _choose_hazards(plan, subject)
+        self.timer_s = get_batching_s(plan.replaces)
+        command = subject.command if subject.has_own_flags else add_flags(subject.command, plan.replaces)
+        tester = ComponentTester(plan.operator(command), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
+        super().__init__(plan, tester, options, limits)
+
+    def replay_words(self, case: Case, *forbidden: str) -> list[str]:
+        """Return the words of the command that runs one test again, and counts these hazards as violations."""
+        subject = self.subject
+        plan = f"./{self.name}" if self.name.startswith("-") else self.name
+        words = ["kubeproof", "conform", subject.component.name, plan, "--replay", str(case)]
+        for hazard in sorted(subject.forbidden.union(forbidden)):
+            words += ["--forbid", hazard]
+        if self.options.patience_s != PATIENCE_S:
+            words += ["--patience", f"{self.options.patience_s:g}"]
+        if subject.has_own_flags:
+            words.append("--no-flags")
+        if subject.command != (subject.component.executable,):
+            words += ["--", *subject.command]
+        return words
+
+    def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
+        record = outcome.record
+        findings = [] if is_starved(record) else list_findings(record, outcome.broken)
+        faults = happened(record)
+        if faults:
+            findings = [each for each in findings if each.id not in self._find_ids_without_faults()]
+        known = [each for each in findings if each.property in self.hazards and self.hazards[each.property].is_expected(faults)]
+        accepted = [each for each in findings if each.id in self.plan.accepted]
+        passed = Pass(
+            accepted=[(each.id, each.effect) for each in accepted],
+            followers=outcome.followers,
+            hazards=[each.property for each in known],
+        )
+        return [each for each in findings if each not in known and each not in accepted], passed
+
+    def _find_ids_without_faults(self) -> set[str]:
+        """What fails without any fault is reported once, and not for each test."""
+        entries = [each for each in self.ledger.having(Status.CONFIRMED) if not each.case.faults]
+        return {finding.id for each in entries if each.failure for finding in each.failure.findings}
+
+    def _spoils_tests(self, finding: Finding) -> bool:  # noqa: ARG002
+        return False
+
+    def _identity(self) -> object:
+        return super()._identity(), sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
+
+
+def _choose_hazards(plan: Plan, subject: Subject) -> Mapping[str, Hazard]:
+    hazards = {**read_hazards(str(HAZARDS)), **plan.hazards}
+    return {name: hazard for name, hazard in hazards.items() if name not in subject.forbidden}

@@ -1,0 +1,93 @@
+"""The components that can be checked: the plans that ship for each, and the command with which the harness starts it."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.control_plane import names
+
+PLANS = Path(__file__).with_name("plans")
+HOW_TO_GET = "install kubernetes-server from conda-forge, or download it from https://kubernetes.io/releases/download/"
+CONFINING = {"--kubeconfig": "{kubeconfig}", "--secure-port": "0"}
+"""The flags that keep a component in the cluster of its test, and its listener off. They come last, so they always count."""
+REJECTED = {"--master": "each test has an API server of its own", "--controllers": "`replaces` in the plan chooses them"}
+DEFAULTS = {
+    "--kube-api-qps": "1000",
+    "--kube-api-burst": "1000",
+    # A busy machine must not cost the leader its Lease. The harness lets it expire.
+    "--leader-elect-lease-duration": "1200s",
+    "--leader-elect-renew-deadline": "1000s",
+    "--leader-elect-retry-period": "300s",
+}
+OF_CONTROLLERS: dict[str, dict[str, str]] = {}
+"""Further defaults, which shorten the timers of some controllers."""
+BATCHING = {"job-controller": 1.1, names.SCHEDULER: 1.1}
+"""The Job controller acts a second after a change of a pod (SyncJobBatchPeriod), the scheduler a second after a failure."""
+VERSION = re.compile(r'Starting.*version"?[=:]"(v[^"]+)"')
+"""How both components log their version, as text or as JSON."""
+
+
+class Component(NamedTuple):
+    """A component by its name on the command line, and the name of its executable."""
+
+    name: str
+    executable: str
+
+    def find_plans(self) -> dict[str, Path]:
+        """Return the plans that ship for it, by their names."""
+        return {path.stem: path for path in sorted((PLANS / self.name).glob("*.yaml"))}
+
+    def require_command(self, command: Sequence[str]) -> list[str]:
+        """Return the user's command, or else the executable on the PATH. Raises InvalidInput."""
+        words = [*command]
+        if not words or words[0].startswith("-"):
+            words.insert(0, self.executable)
+        if words[0] == self.executable and not shutil.which(self.executable):
+            raise InvalidInput(self.executable, None, f"not on the PATH: {HOW_TO_GET}, or name a command after --")
+        if not shutil.which(words[0]):
+            raise InvalidInput(words[0], None, f"expected an executable that starts the {self.name.replace('-', ' ')}")
+        for flag in sorted(_find_flags(words) & REJECTED.keys()):
+            raise InvalidInput(flag, None, f"expected a command without this flag: {REJECTED[flag]}")
+        return words
+
+    def can_replace(self, name: str) -> bool:
+        """Whether it has this entry of a plan's `replaces`."""
+        return (name == names.SCHEDULER) == (self.executable == names.SCHEDULER)
+
+
+COMPONENTS = {
+    "controller-manager": Component("controller-manager", names.CONTROLLER_MANAGER),
+    "scheduler": Component("scheduler", names.SCHEDULER),
+}
+
+
+def add_flags(command: Sequence[str], replaces: Sequence[str]) -> list[str]:
+    """Return the command with the flags for a plan. Those that the user has given keep their values."""
+    controllers = _list_controllers(replaces)
+    flags = dict(DEFAULTS)
+    for controller in controllers:
+        flags |= OF_CONTROLLERS.get(controller, {})
+    if controllers:
+        flags["--controllers"] = ",".join(controllers)
+    given = _find_flags(command)
+    flags = {flag: value for flag, value in flags.items() if flag not in given} | CONFINING
+    return [*command, *(f"{flag}={value}" for flag, value in flags.items())]
+
+
+def get_batching_s(replaces: Sequence[str]) -> float:
+    """Return the longest time for which the component delays its reaction to an event."""
+    return max((BATCHING.get(name, 0.0) for name in (*replaces, *_list_controllers(replaces))), default=0.0)
+
+
+def _list_controllers(replaces: Sequence[str]) -> list[str]:
+    return [*dict.fromkeys(controller for name in replaces for controller in names.find_flag_names(name))]
+
+
+def _find_flags(command: Sequence[str]) -> set[str]:
+    """The components read an underscore in a flag as a hyphen (component-base, WordSepNormalizeFunc)."""
+    return {word.partition("=")[0].replace("_", "-") for word in command if word.startswith("--")}

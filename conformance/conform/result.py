@@ -1,0 +1,112 @@
+"""Checks a controller manager or scheduler with one plan. The result is that of an operator, with hazards and a table."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject
+from kubeproof.conformance.conform.components import VERSION, Component
+from kubeproof.conformance.conform.tester import PROPERTIES
+from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.ledger import Entry, Status
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.plan import Plan, read_plan
+from kubeproof.conformance.operators.result import DECIDED, run_campaign
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+
+KIND = "conform"
+
+
+def check_component(name: str, subject: Subject, options: Options, limits: Limits) -> Result:
+    """Run the campaign of a plan, which is a file or the name of one that ships. Raises InvalidInput."""
+    options.require_valid()
+    campaign = ComponentCampaign(name, _read(name, subject.component), subject, options, limits)
+    result = run_campaign(campaign, KIND)
+    hazards = [*_list_hazards(campaign)]
+    details = {
+        **result.details,
+        "component": subject.component.name,
+        "version": _find_version(campaign),
+        "hazards": hazards,
+        "table": _tabulate(campaign),
+        **_decide_properties(campaign, result),
+    }
+    message = result.message
+    if result.verdict is Verdict.HOLDS and hazards:
+        message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
+    return replace(result, subject=name, message=message, details=details)
+
+
+def _read(name: str, component: Component) -> Plan:
+    shipped = component.find_plans()
+    if name in shipped and not os.path.isfile(name):
+        plan = read_plan(str(shipped[name]))
+    elif name == "-" or os.path.exists(name):
+        plan = read_plan(name)
+    else:
+        raise InvalidInput(name, None, f"expected the file of a plan, or one of {', '.join(shipped)}{similar(name, shipped)}")
+    for replaced in plan.replaces:
+        if not component.can_replace(replaced):
+            raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
+    return plan._replace(replaces=plan.replaces or (component.executable,))
+
+
+def _find_version(campaign: ComponentCampaign) -> str | None:
+    lines = [each.text for each in campaign.probe.timeline if each.kind == "log"] if campaign.probe else []
+    return next((found[1] for found in map(VERSION.search, lines) if found), None)
+
+
+def _list_hazards(campaign: ComponentCampaign) -> Iterator[dict[str, Any]]:
+    """The known hazards that have occurred, each with its simplest test."""
+    kinds = campaign.samples[0].kinds if campaign.samples else {}
+    for name, hazard in campaign.hazards.items():
+        if cases := [each.case for each in campaign.ledger.having(Status.PASSED) if name in _get_hazards(each)]:
+            yield {
+                "id": name,
+                "effect": hazard.effect,
+                "when": sorted(hazard.when),
+                "see": hazard.see,
+                "fault": ", then ".join(describe(each, kinds) for each in cases[0].faults) or None,
+                "faults": [*map(str, cases)],
+                "replay": shlex.join(campaign.replay_words(cases[0], name)),
+            }
+
+
+def _get_hazards(entry: Entry) -> list[str]:
+    return [*entry.passed.hazards] if entry.passed else []
+
+
+def _tabulate(campaign: ComponentCampaign) -> list[dict[str, Any]]:
+    """A row for each kind of fault."""
+    rows: dict[str, Counter[str]] = {}
+    for entry in campaign.ledger.having(*DECIDED):
+        row = rows.setdefault(entry.case.kinds, Counter(tests=0, hold=0, hazards=0, failed=0))
+        row["tests"] += 1
+        row["failed" if entry.failure else "hazards" if _get_hazards(entry) else "hold"] += 1
+    return [{"fault": kinds, **row} for kinds, row in rows.items()]
+
+
+def _decide_properties(campaign: ComponentCampaign, result: Result) -> dict[str, object]:
+    """All tests run to their ends, so one violation leaves the other properties checked. A hazard never holds."""
+    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
+    violated: list[str] = []
+    lacking = dict(campaign.unchecked_rules)
+    for members in campaign.ledger.groups().values():
+        found = [finding.property for each in members if each.failure for finding in each.failure.findings]
+        if any(each.status is Status.CONFIRMED for each in members):
+            violated += found
+    if result.details["gaps"]:
+        lacking |= dict.fromkeys(names, "the campaign is incomplete")
+    for name, hazard in campaign.hazards.items():
+        if name in names or name in lacking:
+            lacking[name] = f"Kubernetes does not guarantee it: {hazard.effect}"
+    return judged_as([name for name in names if name not in lacking], violated, lacking)

@@ -1,0 +1,53 @@
+"""The work of one worker: runs a test on the real component, and applies the oracles that need all its writes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from kubeproof.conformance.operators import properties
+from kubeproof.conformance.operators.harness.record import Key, Record, State
+from kubeproof.conformance.operators.oracles import Finding, ending_of, invariant, of_rules
+from kubeproof.conformance.operators.tester import InvariantJudge, Outcome, Task, Tester
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.impl.apiserver.strategy import Object
+
+STEPS_ACCEPTED = "steps_accepted"
+PROPERTIES = (properties.NO_EXIT, properties.CONVERGES, STEPS_ACCEPTED)
+"""What every plan checks, whatever its invariants and the rules are about."""
+
+
+class ComponentTester(Tester):
+    """Runs the tasks of a controller manager or scheduler."""
+
+    def __call__(self, task: Task) -> Outcome:
+        harness = self._get_harness(self.operator)
+        judge = _Judge(self.invariants, harness.objects, task)
+        record = harness.run(task.test, judge)
+        judge.check_states(record)
+        return Outcome(record, judge.broken, followers=self._find_followers(record))
+
+
+class _Judge(InvariantJudge):
+    """Ends a step as soon as the plan's eventual invariants hold. No violation ends a test, so that it hides no other."""
+
+    def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object], task: Task) -> None:
+        super().__init__(invariants, setup)
+        self._task = task
+
+    def expects(self, step: int, state: State) -> bool | None:
+        if step == self._task.last:
+            return False
+        if step == 0:
+            return True
+        has_goal = any(each.is_eventual for each in self._invariants)
+        if not has_goal or step in self._task.waits or self.unmet(step, state):
+            return None
+        return True
+
+
+def list_findings(record: Record, broken: Mapping[str, int]) -> list[Finding]:
+    """Return what is wrong in a test. Equal end states are not demanded: either of two pods may get the last node."""
+    found = [*(invariant(name, step) for name, step in broken.items()), *of_rules(record), *ending_of(record)]
+    if record.ending.reason == "step-rejected":
+        found.append(Finding.of(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
+    return found
