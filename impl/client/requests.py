@@ -96,6 +96,11 @@ def delete(path: str, uid: str, **options: Any) -> Request:
     return _with_body("DELETE", path, {"preconditions": {"uid": uid}, **options})
 
 
+def delete_by_name(path: str, **options: Any) -> Request:
+    """Delete whichever object has the name when the request arrives."""
+    return _with_body("DELETE", path, options)
+
+
 def delete_all(path: str, **options: Any) -> Request:
     """Delete the objects of a collection."""
     return _with_body("DELETE", path, options)

@@ -21,6 +21,7 @@ from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, dele
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.options import TimeZones
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
@@ -34,13 +35,13 @@ Changing = Generator[Request | Report, Any, Object]
 """A part of a step. It returns the CronJob with the status that is to be written."""
 
 
-def cron_job(time_zones: TimeZones) -> Controller:
+def cron_job(time_zones: TimeZones, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller for all CronJobs."""
     watches = (Watched(CRON_JOBS), Watched(JOBS, owner_keys("CronJob")))
-    return Controller("cronjob-controller", watches, partial(_reconcile, time_zones))
+    return Controller("cronjob-controller", watches, partial(_reconcile, time_zones, fixes))
 
 
-def _reconcile(time_zones: TimeZones, view: View, _memory: None, key: Key, now: float) -> Reporting:
+def _reconcile(time_zones: TimeZones, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Reporting:
     seen = view.get(CRON_JOBS, key)
     if seen is None:
         return None
@@ -55,9 +56,9 @@ def _reconcile(time_zones: TimeZones, view: View, _memory: None, key: Key, now: 
         coming = schedule.after(schedule.latest(since, now, zone) or since, zone)
         end = Next(after_s=None if coming is None else coming - now + SLACK_S)
         try:
-            cron_job = yield from _start_due(cron_job, schedule, zone, since, now)
+            cron_job = yield from _start_due(fixes, cron_job, schedule, zone, since, now)
         except Failed:
-            end = end._replace(has_failed=True)
+            end = Next(has_failed=True)  # After an error, only the backoff requeues the key (ControllerV2.sync).
     if cron_job["status"] != seen["status"]:
         yield from sent_unless_gone(replace(f"{CRON_JOBS.path(*key)}/status", cron_job))
     return end
@@ -109,7 +110,7 @@ def _delete(cron_job: Object, key: Key, uid: str) -> Generator[Request | Report,
 
 
 def _start_due(
-    cron_job: Object, schedule: schedules.Every | schedules.Calendar, zone: tzinfo, since: float, now: float
+    fixes: Fixes, cron_job: Object, schedule: schedules.Every | schedules.Calendar, zone: tzinfo, since: float, now: float
 ) -> Changing:
     """Create the Job of the last time that has come, unless its deadline is over or the concurrency policy forbids it."""
     spec = cron_job["spec"]
@@ -133,17 +134,20 @@ def _start_due(
         for each in _active(cron_job):
             yield from _delete(cron_job, _key(cron_job, each), each.get("uid", ""))
         cron_job = _with_status(cron_job, active=[])
-    return (yield from _create(cron_job, new, due))
+    return (yield from _create(fixes, cron_job, new, due))
 
 
-def _create(cron_job: Object, new: Object, due: int) -> Changing:
-    """Create a Job, or find the one that was created before."""
+def _create(fixes: Fixes, cron_job: Object, new: Object, due: int) -> Changing:
+    """Create a Job, and list it as active."""
     namespace, name = cron_job["metadata"]["namespace"], new["metadata"]["name"]
     response = yield create(JOBS.path(namespace), new)
     if response.code < 400:
         job = response.body
         yield Report(cron_job, "SuccessfulCreate", f"Created job {name}")
     elif response.code == 409:
+        if not fixes.adopts_existing_jobs:
+            # syncCronJob means to read the Job, but passes no namespace, so client-go refuses to send the request (k/k#136918).
+            raise Failed(f"the Job {name} exists already")
         job = yield from sent(get(JOBS.path(namespace, name)))
     else:
         if not is_namespace_terminating(response):

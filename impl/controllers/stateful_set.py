@@ -19,7 +19,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Controller, Failed, Next, Step, Watched, Work, no_keys, sent
+from kubeproof.impl.client.controller import Controller, Failed, Next, Step, Watched, Work, no_keys, sent, sent_unless_gone
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -28,12 +28,14 @@ from kubeproof.impl.client.requests import (
     Object,
     create,
     delete,
+    delete_by_name,
     get,
     replace,
 )
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
 from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, phase, pod_of
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, forget, history_of, latest_revision, template_in
@@ -82,7 +84,7 @@ class Situation(NamedTuple):
         return phase(pod) == "Running" and is_available(pod, self.stateful_set["spec"].get("minReadySeconds", 0), self.now)
 
 
-def stateful_set(bugs: Bugs) -> Controller:
+def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller for all StatefulSets."""
     watches = (
         Watched(STATEFUL_SETS),
@@ -90,10 +92,10 @@ def stateful_set(bugs: Bugs) -> Controller:
         Watched(CONTROLLER_REVISIONS, no_keys),
         Watched(PERSISTENT_VOLUME_CLAIMS, no_keys),
     )
-    return Controller("statefulset-controller", watches, partial(_reconcile, bugs))
+    return Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes))
 
 
-def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(bugs: Bugs, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Step:
     stateful_set = view.get(STATEFUL_SETS, key)
     if stateful_set is None:
         return None
@@ -106,13 +108,15 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key, now: float) -> S
     latest = yield from latest_revision(stateful_set, STATEFUL_SETS, history, HASH_LABEL, new_hash)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
-    situation, has_failed = Situation(stateful_set, current, latest, pods, now), False
+    situation = Situation(stateful_set, current, latest, pods, now)
+    replaced = 0
+    has_failed = False
     if not is_deleted(stateful_set):
         try:
-            yield from _advance(bugs, view, situation)
+            replaced = yield from _advance(bugs, fixes, view, situation)
         except Failed:
             has_failed = True
-    status = _status(situation)
+    status = _status(situation, replaced)
     if status != stateful_set["status"]:
         yield from sent(replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status}))
     used = {labels_of(pod).get(REVISION_LABEL) for pod in found}
@@ -121,19 +125,21 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key, now: float) -> S
     return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
 
 
-def _advance(bugs: Bugs, view: View, situation: Situation) -> Work:
-    """Do the three parts of a step."""
+def _advance(bugs: Bugs, fixes: Fixes, view: View, situation: Situation) -> Generator[Request, Response, int]:
+    """Do the three parts of a step, and return how many pods the last one has deleted."""
     for ordinal in situation.ordinals:
         if situation.is_ordered and ordinal not in situation.pods and not bugs.past_readiness_trusted:
             yield from _require_ready(situation, ordinal - 1)
-        yield from _sustain(view, situation, ordinal)
+        yield from _sustain(fixes, view, situation, ordinal)
         if situation.is_ordered and not situation.is_healthy(ordinal):
-            return
-    yield from _scale_down(view, situation)
+            return 0
+    yield from _scale_down(fixes, view, situation)
     if situation.is_ordered and situation.pods.keys() - situation.ordinals:
-        return  # scaling takes precedence over updates (pkg/controller/statefulset, processCondemned)
-    if situation.stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
-        yield from _replace_outdated(situation)
+        return 0  # Scaling takes precedence over updates (processCondemned).
+    outdated = _next_outdated(situation)
+    for ordinal in outdated:
+        yield from sent_unless_gone(_deletion(fixes, situation.pods[ordinal]))
+    return len(outdated)
 
 
 def _require_ready(situation: Situation, ordinal: int) -> Work:
@@ -144,19 +150,22 @@ def _require_ready(situation: Situation, ordinal: int) -> Work:
             raise Failed("the pod before is not ready any more")
 
 
-def _sustain(view: View, situation: Situation, ordinal: int) -> Work:
+def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Work:
     """Create a pod, or restore what makes it a member."""
     stateful_set, pod = situation.stateful_set, situation.pods.get(ordinal)
     if pod is None:
         new = _new_pod(situation, ordinal)
         if belong_to_former_pod(view, stateful_set, ordinal, new["metadata"]["name"]):
-            raise Failed("the claims of the former pod are about to go")
+            if fixes.retries_stale_claims:
+                raise Failed("the claims of the former pod are about to be deleted")
+            # processReplica returns no error here, and no change of a claim requeues the StatefulSet.
+            return
         yield from create_claims(view, stateful_set, ordinal)
         created = yield from sent(create(PODS.path(stateful_set["metadata"]["namespace"]), new))
         yield from own_claims(view, stateful_set, ordinal, created, is_surplus=False)
     elif has_ended(pod):
         if not is_deleted(pod):
-            yield from _delete(pod)
+            yield from sent(_deletion(fixes, pod))
     else:
         if phase(pod) == "Pending":
             yield from create_claims(view, stateful_set, ordinal)
@@ -165,7 +174,7 @@ def _sustain(view: View, situation: Situation, ordinal: int) -> Work:
             yield from _restore_identity(stateful_set, ordinal, pod)
 
 
-def _scale_down(view: View, situation: Situation) -> Work:
+def _scale_down(fixes: Fixes, view: View, situation: Situation) -> Work:
     """Delete pods beyond the range, the highest first. In order, one that is not ready blocks all but itself."""
     surplus = sorted(set(situation.pods) - set(situation.ordinals), reverse=True)
     for ordinal in surplus:
@@ -174,33 +183,34 @@ def _scale_down(view: View, situation: Situation) -> Work:
     for ordinal in surplus:
         pod = situation.pods[ordinal]
         if not is_deleted(pod) and (not situation.is_ordered or situation.is_available(pod) or ordinal == first_unhealthy):
-            yield from _delete(pod)
+            yield from sent(_deletion(fixes, pod))
         if situation.is_ordered:
             return
 
 
-def _replace_outdated(situation: Situation) -> Work:
-    """Delete the highest pod with an old template, when all above it are ready again, or as many as may be unavailable."""
-    limits = situation.stateful_set["spec"]["updateStrategy"].get("rollingUpdate") or {}
+def _next_outdated(situation: Situation) -> list[int]:
+    """Return the highest pod with an old template, when all above it are ready again, or as many as may be unavailable."""
+    strategy = situation.stateful_set["spec"]["updateStrategy"]
+    if strategy["type"] != "RollingUpdate":
+        return []
+    limits = strategy.get("rollingUpdate") or {}
     ordinals = situation.ordinals[limits.get("partition", 0) :][::-1]
     if "maxUnavailable" in limits:
         allowed = max(1, pods_of_limit(limits["maxUnavailable"], len(situation.ordinals), rounds_up=False))
         spare = allowed - sum(not situation.is_healthy(each) for each in situation.ordinals)
-        for ordinal in [*filter(situation.is_outdated, ordinals)][: max(0, spare)]:
-            yield from _delete(situation.pods[ordinal])
-        return
+        return [*filter(situation.is_outdated, ordinals)][: max(0, spare)]
     for ordinal in ordinals:
         if situation.is_outdated(ordinal):
-            yield from _delete(situation.pods[ordinal])
-            return
+            return [ordinal]
         if not situation.is_healthy(ordinal):
-            return
+            break
+    return []
 
 
-def _delete(pod: Object) -> Generator[Request, Response, None]:
-    response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"])
-    if response.code >= 400 and response.code != 404:
-        raise Failed(str(response.body.get("message")))
+def _deletion(fixes: Fixes, pod: Object) -> Request:
+    """Kubernetes names no uid, although the pod's successor has the same name (realStatefulPodControlObjectManager.DeletePod)."""
+    path = PODS.path(*key_of(pod))
+    return delete(path, pod["metadata"]["uid"]) if fixes.deletes_with_uid else delete_by_name(path)
 
 
 def _new_pod(situation: Situation, ordinal: int) -> Object:
@@ -248,15 +258,20 @@ def _is_member(stateful_set: Object, pod: Object) -> bool:
     return selects(stateful_set, pod) and pod["metadata"]["name"] == f"{stateful_set['metadata']['name']}-{ordinal_of(pod)}"
 
 
-def _status(situation: Situation) -> Object:
-    """Terminating pods count as replicas, but no longer for a revision."""
+def _status(situation: Situation, replaced: int) -> Object:
+    """Terminating pods count as replicas, but no longer for a revision.
+
+    The pods that this step has `replaced` are subtracted from the current revision, whichever they had (updateStatefulSet).
+    """
     stateful_set, pods = situation.stateful_set, situation.pods.values()
     current, latest = situation.current["metadata"]["name"], situation.latest["metadata"]["name"]
     revisions = [labels_of(pod).get(REVISION_LABEL) for pod in pods if not is_deleted(pod)]
     ready, updated, replicas = sum(map(is_ready, pods)), revisions.count(latest), stateful_set["spec"]["replicas"]
+    of_current = revisions.count(current) - replaced
     if ready == updated == len(pods) == replicas and stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
         current = latest
-    counts = {"readyReplicas": ready, "currentReplicas": revisions.count(current), "updatedReplicas": updated}
+        of_current = updated
+    counts = {"readyReplicas": ready, "currentReplicas": of_current, "updatedReplicas": updated}
     return {name: count for name, count in counts.items() if count} | {
         "observedGeneration": stateful_set["metadata"]["generation"],
         "replicas": len(pods),

@@ -96,7 +96,9 @@ def _conditions(pod: Object, all_parts: list[Part], now: float) -> tuple[Conditi
     gates = [each["conditionType"] for each in pod["spec"].get("readinessGates") or ()]
     if ready.status == "True" and not all(has_condition(pod, gate) for gate in gates):
         ready = Condition("Ready", "False", "ReadinessGatesNotReady", "a readiness gate is not satisfied")
-    return Condition("PodReadyToStartContainers", has_network), _initialized(phase, all_parts, now), ready, containers
+    # A scheduler that got no response to its binding marks the pod as unschedulable. The kubelet corrects that.
+    scheduled = Condition("PodScheduled", "True")
+    return Condition("PodReadyToStartContainers", has_network), _initialized(phase, all_parts, now), ready, containers, scheduled
 
 
 def _initialized(phase: str, all_parts: list[Part], now: float) -> Condition:

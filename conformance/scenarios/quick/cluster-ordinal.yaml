@@ -1,7 +1,8 @@
-# The pod of a StatefulSet fails and is replaced, and a delayed deletion leaves the new one alone.
+# The pod of a StatefulSet fails and is replaced, and a delayed deletion leaves the new one alone
+# only with a fix that Kubernetes lacks.
 system: control-plane
-options: {cluster: failed-ordinal}
+options: {cluster: failed-ordinal, fixes: deletes_with_uid}
 expected: holds
 refines: [api, admission, ownership, stateful_set]
 distinct:
-  - {size: {}, states: 193}
+  - {size: {}, states: 189}

@@ -38,6 +38,8 @@ class Bench:
 
     def __init__(self, *controllers: Controller) -> None:
         self.now, self.log = 1_800_000_000.0, list[str]()
+        self.requests: list[Request] = []
+        """All requests of the controllers, also those that were rejected."""
         self._server = Alone(lambda: timestamp(self.now), Random(1))
         self.send("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
         self._manager = ControllerManager(controllers, self._handle, lambda: None)
@@ -87,6 +89,10 @@ class Bench:
         """The writes of the controllers since the last call, without those to a status: `create pods`, `update replicasets/a`."""
         log, self.log = self.log, []
         return log
+
+    def bodies(self, method: str, end: str = "") -> list[Any]:
+        """The bodies of the controllers' requests with a method, and with a path that has this end."""
+        return [json.loads(each.body) for each in self.requests if each.method == method and each.path.endswith(end)]
 
     def settle(self, seconds: float = 3) -> None:
         """Let the controllers and nodes work, until they have nothing to do for some seconds."""
@@ -150,6 +156,7 @@ class Bench:
         return True
 
     def _handle(self, request: Request) -> Any:
+        self.requests.append(request)
         response = self._server.handle(request)
         if request.method != "GET" and not request.path.endswith("/status") and response.code < 400:
             verb = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}[request.method]

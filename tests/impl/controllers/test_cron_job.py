@@ -8,13 +8,14 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from kubeproof.impl.controllers.cron_job import SCHEDULED, cron_job
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.options import TimeZones, no_time_zones
 from kubeproof.tests.impl.controllers.bench import MINUTE, Bench, names, template
 
 
-def ticking(image: str = "app", zones: TimeZones = ZoneInfo, **spec: Any) -> Bench:
-    bench, job = Bench(cron_job(zones), JOB), {"template": template(image, restartPolicy="Never"), "backoffLimit": 0}
+def ticking(image: str = "app", zones: TimeZones = ZoneInfo, fixes: Fixes = NO_FIXES, **spec: Any) -> Bench:
+    bench, job = Bench(cron_job(zones, fixes), JOB), {"template": template(image, restartPolicy="Never"), "backoffLimit": 0}
     bench.create("CronJob", "tick", spec={"schedule": "* * * * *", "jobTemplate": {"spec": job}} | spec)
     return bench
 
@@ -59,15 +60,15 @@ def test_a_deleted_job_no_longer_forbids_the_next() -> None:
     assert "MissingJob: Active job went missing: tick-30000001" in bench.events("CronJob")
 
 
-def test_a_job_whose_status_was_lost_is_not_created_again() -> None:
-    bench = ticking()
+@pytest.mark.parametrize(("fixes", "minutes"), [(NO_FIXES, "12"), (Fixes(adopts_existing_jobs=True), "1")])
+def test_forbid_ignores_a_job_whose_status_was_lost(fixes: Fixes, minutes: str) -> None:
+    """syncCronJob reads the existing Job without a namespace, which fails."""
+    bench = ticking(fixes=fixes, concurrencyPolicy="Forbid")
     bench.settle(MINUTE)
-    status = bench.get("CronJob", "tick")["status"]
     bench.patch("CronJob", "tick", {"status": None}, "/status")
-    assert (times(bench), bench.get("CronJob", "tick")["status"]["active"][0]["uid"]) == (
-        ["08:01:00Z"],
-        status["active"][0]["uid"],
-    )
+    assert times(bench) == ["08:01:00Z"]
+    bench.settle(MINUTE + 40)
+    assert times(bench) == [f"08:0{each}:00Z" for each in minutes]
 
 
 def test_time_zones() -> None:

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.controllers.bugs import NO_BUGS
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.tests.impl.controllers.bench import Bench, names, new_image, workload
 
@@ -16,8 +17,8 @@ CLAIM = {
 }
 
 
-def running(image: str = "app:1", **spec: Any) -> Bench:
-    bench = Bench(stateful_set(NO_BUGS))
+def running(image: str = "app:1", fixes: Fixes = NO_FIXES, **spec: Any) -> Bench:
+    bench = Bench(stateful_set(NO_BUGS, fixes))
     bench.create("StatefulSet", "db", spec=workload(image, serviceName="db", **spec))
     return bench
 
@@ -152,3 +153,36 @@ def test_max_unavailable(policy: str, limit: int | str, partition: int, deleted:
     bench.writes()
     bench.patch("StatefulSet", "db", new_image("unready:2"))
     assert [each for each in bench.writes() if each.startswith("delete pods")] == [f"delete pods/db-{each}" for each in deleted]
+
+
+@pytest.mark.parametrize("has_uid", [False, True])
+def test_pods_are_deleted_by_name(has_uid: bool) -> None:
+    """realStatefulPodControlObjectManager.DeletePod sends empty DeleteOptions."""
+    bench = running(fixes=Fixes(deletes_with_uid=has_uid), replicas=1)
+    uid = bench.get("Pod", "db-0")["metadata"]["uid"]
+    bench.patch("StatefulSet", "db", new_image("app:2"))
+    assert bench.bodies("DELETE") == [{"preconditions": {"uid": uid}} if has_uid else {}]
+
+
+@pytest.mark.parametrize(("fixes", "pods"), [(NO_FIXES, ["db-0"]), (Fixes(retries_stale_claims=True), ["db-0", "db-1"])])
+def test_a_stale_claim_leaves_it_a_pod_short(fixes: Fixes, pods: list[str]) -> None:
+    """processReplica returns no error if PodClaimIsStale."""
+    policy = {"whenScaled": "Delete"}
+    bench = running("stays:1", fixes, replicas=2, volumeClaimTemplates=[CLAIM], persistentVolumeClaimRetentionPolicy=policy)
+    bench.patch("StatefulSet", "db", {"spec": {"replicas": 1}})
+    bench.patch("StatefulSet", "db", {"spec": {"replicas": 2}})
+    bench.delete("Pod", "db-1", gracePeriodSeconds=0)
+    bench.patch("PersistentVolumeClaim", "data-db-1", {"metadata": {"finalizers": None}})
+    bench.delete("PersistentVolumeClaim", "data-db-1")
+    bench.settle(120)
+    assert names(bench.all("Pod")) == pods
+    bench.patch("StatefulSet", "db", {"metadata": {"annotations": {"touched": "yes"}}})
+    assert names(bench.all("Pod")) == ["db-0", "db-1"]
+
+
+def test_one_status_reports_the_update_and_its_first_deletion() -> None:
+    """updateStatefulSet decrements CurrentReplicas after the deletion."""
+    bench = running("stays:1", replicas=2)
+    bench.requests.clear()
+    bench.patch("StatefulSet", "db", new_image("app:2"))
+    assert [each["status"]["currentReplicas"] for each in bench.bodies("PUT", "/status")] == [1]

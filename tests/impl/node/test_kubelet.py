@@ -217,3 +217,14 @@ def test_each_bug_breaks_a_promise(keeps: Callable[[Bugs], bool]) -> None:
     assert keeps.__name__ in KNOWN_BUGS
     assert keeps(Bugs())
     assert not keeps(Bugs(**{keeps.__name__: True}))
+
+
+def test_a_running_pod_is_reported_as_scheduled() -> None:
+    """generateAPIPodStatus sets PodScheduled, whatever the scheduler has written after a lost response."""
+    world = World()
+    world.run("web")
+    unschedulable = {"type": "PodScheduled", "status": "False", "reason": "SchedulerError"}
+    world.send("PATCH", f"{PODS}/web/status", {"status": {"conditions": [unschedulable]}})
+    world.wait(10)
+    conditions = world.send("GET", f"{PODS}/web")["status"]["conditions"]
+    assert {each["type"]: each["status"] for each in conditions}["PodScheduled"] == "True"

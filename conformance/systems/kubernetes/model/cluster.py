@@ -6,8 +6,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace
 from typing import Any, NamedTuple, TypeVar
 
+from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent, View
 from kubeproof.conformance.systems.kubernetes.model.programs import Program
+from kubeproof.impl.controllers.fixes import KNOWN_FIXES, Fixes
 
 Switches = TypeVar("Switches")
 
@@ -45,10 +47,13 @@ class Cluster(NamedTuple):
 
 
 class Bugs:
-    """The names of the bugs that are on."""
+    """The names of the bugs that are on, and the fixes, which are separated by commas."""
 
-    def __init__(self, names: Iterable[str] = ()) -> None:
+    def __init__(self, names: Iterable[str] = (), fixes: str = "") -> None:
         self._names = frozenset(names)
+        fixed = fixes.split(",") if fixes else []
+        require_known("options.fixes", fixed, KNOWN_FIXES)
+        self.fixes = Fixes(**dict.fromkeys(fixed, True))
 
     def of(self, none: Switches) -> Switches:
         """Switch on those that belong to a part; `none` has its switches, all off."""

@@ -49,14 +49,15 @@ def model(
     breaks: int = 0,
     lost_answers: int = 0,
     bugs: Sequence[str] = (),
+    fixes: str = "",
 ) -> Model:
     """Build the model of a cluster, with faults beside its own.
 
     `late` writes take time while everything else goes on. Controllers and schedulers crash, their watches break, and schedulers
-    get no answer, so many times.
+    get no answer, so many times. `fixes` names switches of impl/controllers/fixes.py, separated by commas.
     """
     require_known("bugs", bugs, KNOWN_BUGS)
-    on = Bugs(bugs)
+    on = Bugs(bugs, fixes)
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
     made = _with_faults(cluster, CLUSTERS[cluster](on), {name: count for name, count in faults.items() if count})
     if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in made.programs.values()):

@@ -1,6 +1,6 @@
 """The pods of a StatefulSet, in the terms of models/stateful_set.py.
 
-A controller's deletion names the UID of the pod that it has seen to fail, whatever the API server then finds under the name.
+A controller's deletion means the pod that it has observed to fail, whatever the API server then finds under the name.
 """
 
 from __future__ import annotations
@@ -43,11 +43,16 @@ class StatefulSet(OfStore):
         if _has_failed(write.new) and not _has_failed(write.old):
             yield "fail", pod
         if write.new is None and write.actor == "statefulset-controller":
-            meant = write.body["preconditions"]["uid"]
+            meant = at(write.body, "preconditions", "uid") or self._last_failed(write.value)
             yield "condemn", {"p": meant}
             yield "delete", pod | {"q": meant}
         elif write.new is None:
             yield "evict", pod
+
+    def _last_failed(self, pod: Object) -> str:
+        """Return the uid of the last failed pod with this pod's name, or its own uid."""
+        namesakes = [write.value for write in self.last.values() if name(write.value) == name(pod)]
+        return uid([pod, *filter(_has_failed, namesakes)][-1])
 
 
 def _has_failed(pod: Object | None) -> bool:

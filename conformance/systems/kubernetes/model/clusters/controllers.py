@@ -136,7 +136,7 @@ def ordinals(bugs: Bugs) -> Cluster:
         return names(view.all("pods")) <= {"web-0"}
 
     promise = Promise("in_order", "A pod of a StatefulSet is created when the one before is ready.", is_alone)
-    manager = run(bugs, stateful_set(bugs.of(ControllerBugs())))
+    manager = run(bugs, stateful_set(bugs.of(ControllerBugs()), bugs.fixes))
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")
     return Cluster(promise, {"manager": manager, "kubelet": User(requests, is_patient=True)}, setup)
 
@@ -146,11 +146,11 @@ def failed_ordinal(bugs: Bugs) -> Cluster:
     path = PODS.path(DEFAULT, "web-0")
 
     def late(answers: Answers) -> Sent:
-        preconditions = {"uid": answers[0].body["metadata"]["uid"]}
-        return send("DELETE", path, {"preconditions": preconditions})._replace(agent="statefulset-controller")
+        options = {"preconditions": {"uid": answers[0].body["metadata"]["uid"]}} if bugs.fixes.deletes_with_uid else {}
+        return send("DELETE", path, options)._replace(agent="statefulset-controller")
 
     former = User((send("PATCH", f"{path}/status", {"status": {"phase": "Failed"}}), late), is_patient=True)
-    manager = run(bugs, stateful_set(bugs.of(ControllerBugs())))
+    manager = run(bugs, stateful_set(bugs.of(ControllerBugs()), bugs.fixes))
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")
     return Cluster(NO_MORE, {"manager": manager, "former": former}, setup)
 

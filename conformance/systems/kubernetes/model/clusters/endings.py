@@ -52,7 +52,7 @@ def rejected_pod(bugs: Bugs) -> Cluster:
 def deleted_ordinal(bugs: Bugs) -> Cluster:
     """A user deletes the pod of a StatefulSet before it has a node."""
     user = User((send("DELETE", PODS.path(DEFAULT, "web-0")),), is_patient=True)
-    programs = {"manager": run(bugs, stateful_set(bugs.of(ControllerBugs()))), "user": user}
+    programs = {"manager": run(bugs, stateful_set(bugs.of(ControllerBugs()), bugs.fixes)), "user": user}
     return Cluster(NO_MORE, programs, (ACCOUNT, workload(STATEFUL_SETS, replicas=1, serviceName="web")))
 
 

@@ -192,7 +192,10 @@ class Syncs:
             return partial(components.monitor_nodes, node_lifecycle(OPTIONS, of_controllers))
         if task.kind == RELEASE:
             return partial(components.reconcile, JOB, of_clients, ("pod", Key(DEFAULT, task.name)))
-        controller = (taint_eviction if task.kind == EVICTION else OWNERS[task.kind].controller)(of_controllers)
+        if task.kind == EVICTION:
+            controller = taint_eviction(of_controllers)
+        else:
+            controller = OWNERS[task.kind].controller(of_controllers, self._bugs.fixes)
         return partial(components.reconcile, controller, of_clients, Key(DEFAULT, task.name))
 
 
@@ -287,11 +290,5 @@ def _others(items: Items, task: Task, collection: str) -> Items:
 
 @cache
 def _deleted(effect: Effect) -> tuple[str, ...]:
-    requests = [each.request.value for each in effect.exchanges if each.request.key.startswith("pods/")]
-    return tuple(
-        [
-            each["body"]["preconditions"]["uid"]
-            for each in requests
-            if each["method"] == "DELETE" and each["body"]["preconditions"]
-        ]
-    )
+    deletions = [each.before for each in effect.exchanges if each.request.value["method"] == "DELETE"]
+    return tuple([each.uid for each in deletions if each and each.collection == "pods"])

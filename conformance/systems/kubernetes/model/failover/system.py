@@ -88,9 +88,11 @@ def model(
     etcd: str = "stacked",
     delays: int = 1,
     outages: int = 0,
+    fixes: str = "",
 ) -> Model:
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
+    on = Bugs(bugs, fixes)
     if replicas + bool(scalings) > nodes:
         problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
         raise InvalidInput("size.replicas", None, problem)
@@ -110,7 +112,7 @@ def model(
             )
         sizes = masters, nodes, replicas, faults, deletions, scalings, lag
         return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs)
-    on, is_of_nodes = Bugs(bugs), fault == of_faults.NODE
+    is_of_nodes = fault == of_faults.NODE
     left = Left(faults, delays, deletions, scalings, outages + faults * is_of_nodes)
     may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
     keepers = (*([BACKUP] if may_restore else []), *([REPLICA] if _goes_back(on.of(ClientBugs()), fault, masters) else []))

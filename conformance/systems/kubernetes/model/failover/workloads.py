@@ -14,6 +14,7 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, REPLICA_SETS, STAT
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.deployment_status import NO_DEADLINE
+from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB, is_finished
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import is_active, is_deleted, is_ready
@@ -26,15 +27,15 @@ NAME = "web"
 class Owner(NamedTuple):
     """The controller of a kind, and the collections in which its cache can be stale to any effect."""
 
-    controller: Callable[[Bugs], Controller]
+    controller: Callable[[Bugs, Fixes], Controller]
     collections: tuple[str, ...]
 
 
 OWNERS: Mapping[str, Owner] = {
-    "replicasets": Owner(replica_set, ("replicasets", "pods")),
-    "deployments": Owner(lambda _: DEPLOYMENT, ("deployments", "replicasets")),
+    "replicasets": Owner(lambda bugs, _: replica_set(bugs), ("replicasets", "pods")),
+    "deployments": Owner(lambda *_: DEPLOYMENT, ("deployments", "replicasets")),
     "statefulsets": Owner(stateful_set, ("statefulsets", "pods", "controllerrevisions")),
-    "jobs": Owner(lambda _: JOB, ("jobs", "pods")),
+    "jobs": Owner(lambda *_: JOB, ("jobs", "pods")),
 }
 
 
