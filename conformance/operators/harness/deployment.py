@@ -12,6 +12,7 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
 from kubeproof.conformance.operators.harness.environment import launch
+from kubeproof.conformance.operators.harness.in_process import REFERENCE, InProcess
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.lock_step import LockStep
 from kubeproof.conformance.operators.harness.log import Log
@@ -64,8 +65,12 @@ class Deployment:
             started = launch(site.operator, number, site.folder / str(number), endpoint.url, site.identity, token)
             on_line = partial(self._log.note, "log", replica=number)
             with uninterrupted():
-                process = ProcessTree(started.command, started.environment, site.operator.directory, site.guard, on_line)
-                self._replicas.append(Replica(number, started, endpoint, process))
+                process: ProcessTree | InProcess
+                if started.command[0] == REFERENCE:
+                    process = InProcess(started.command, f"replica-{number}", endpoint, site.identity.certificate.decode())
+                else:
+                    process = ProcessTree(started.command, started.environment, site.operator.directory, site.guard, on_line)
+                self._replicas.append(Replica(number, started, endpoint, process, observed=len(self._cluster.writes)))
         except BaseException:
             endpoint.close()
             raise

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
 from kubeproof.conformance.operators.harness.environment import Launch
+from kubeproof.conformance.operators.harness.in_process import InProcess
 from kubeproof.conformance.operators.harness.process import ProcessTree
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.watch import Event
@@ -26,10 +27,12 @@ class Replica:
     number: int
     launch: Launch
     endpoint: Endpoint
-    process: ProcessTree
+    process: ProcessTree | InProcess
     milestones: set[str] = field(default_factory=set)
     uids: set[str] = field(default_factory=set)
     """Those of the objects that it was sent."""
+    observed: int = 0
+    """The number of the test's writes that it has certainly observed, and has had the time to act on."""
     held: set[str] = field(default_factory=set)
     """The resources whose watches stand still, or ALL."""
     stale: dict[str, int] = field(default_factory=dict)

@@ -1,0 +1,17 @@
+"""The reference's controllers or scheduler in the place of a real component, so that both can be given the same faults."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from kubeproof.conformance.operators.harness.in_process import REFERENCE, STALE_LISTS
+
+
+def reference_command(replaces: Sequence[str], stale_lists: Collection[str] = ()) -> tuple[str, ...]:
+    """Return the command that runs what a plan `replaces`.
+
+    Like all components since 1.35 it starts each informer with a consistent watch. The scheduler of 1.34 lists with
+    resourceVersion=0 instead. With the `stale_lists` of its record the reference does so, too, and can get a stale restart.
+    """
+    flags = [STALE_LISTS + ",".join(sorted(stale_lists))] if stale_lists else []
+    return REFERENCE, *replaces, *flags
