@@ -97,8 +97,15 @@ class LockStep:
                 seen = len(self._cluster.writes)
             turns = None
             self._cluster.note_settled()
+            if not (has_more or is_active):
+                self._note_observed()
             if self.is_too_stale or not (has_more or is_active or self._cluster.handler.is_waiting):
                 return
+
+    def _note_observed(self) -> None:
+        for replica in self._running():
+            if not (replica.held or replica.stale):
+                replica.observed = len(self._cluster.writes)
 
     async def drain(self) -> bool:
         """Serve the operator until it is idle, or its turn is over. Returns whether it has more requests."""

@@ -328,6 +328,7 @@ class Play:
         self._reach(index)
         replica = await self._deployment.start()
         replica.stale, self._service.has_listed_stale = {fault.resource: self._cluster.versions[position] - 1}, False
+        replica.observed = position
         self._lagging.append(replica)
         await self._rest()
         replica.stale = {}

@@ -36,6 +36,7 @@ class RecordedWrite(NamedTuple):
 
     Writes of the operator have the number of their `replica`, from 1, and the first of each request has a `point`.
     `hits_newer_uid` marks the deletion of an object of which that replica has observed only a predecessor with the same name.
+    `controller` is the sender as its user agent names it. The replica has certainly `observed` so many of the test's writes.
     """
 
     step: int
@@ -47,6 +48,8 @@ class RecordedWrite(NamedTuple):
     replica: int = 0
     point: Point | None = None
     hits_newer_uid: bool = False
+    controller: str = ""
+    observed: int = 0
 
     @property
     def starts_rollout(self) -> bool:

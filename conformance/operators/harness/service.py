@@ -16,7 +16,7 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key
 from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
 from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED, Origin, is_lock, key_of, only_updates_times
 from kubeproof.conformance.serve.manifests import message_of
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event, Watch
@@ -58,7 +58,7 @@ class Service:
         """Pass a request to the API server. Only the writes of the present leader have points."""
         outcome = Outcome()
         admits = partial(self._admits, replica, call, outcome) if is_leader else None
-        origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._completed, replica, outcome))
+        origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._completed, replica, call, outcome))
         outcome.number, outcome.result = self._cluster.begin(self._request(replica, call), origin)
         return outcome
 
@@ -112,12 +112,18 @@ class Service:
             outcome.fault = self._points.fault_at(outcome.point)
         return outcome.fault is None or self._is_applied(outcome.fault)
 
-    def _completed(self, replica: Replica, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
+    def _completed(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
         point = None if outcome.has_written else outcome.point
         if point:
             self._points.count(point)
         outcome.has_written = True
-        return write._replace(replica=replica.number, point=point, hits_newer_uid=self._hits_newer_uid(replica, write))
+        return write._replace(
+            replica=replica.number,
+            point=point,
+            hits_newer_uid=self._hits_newer_uid(replica, write),
+            controller=actor_of(call.request.headers.get("user-agent", "")),
+            observed=replica.observed,
+        )
 
     def _hits_newer_uid(self, replica: Replica, write: RecordedWrite) -> bool:
         """To delete what one has never seen is common. It is a mistake if one has seen an earlier object of that name."""
