@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.components import Component, add_flags, get_batching_s
+from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
-from kubeproof.conformance.operators.harness.inputs import ORDERS
+from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import Case, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
@@ -39,10 +39,9 @@ class ComponentCampaign(Campaign):
     def __init__(self, name: str, plan: Plan, subject: Subject, options: Options, limits: Limits) -> None:
         self.name = name
         self.subject = subject
-        self.hazards = _choose_hazards(plan, subject)
+        self.hazards = {name: hazard for name, hazard in read_known_hazards(plan).items() if name not in subject.forbidden}
         self.timer_s = get_batching_s(plan.replaces)
-        command = subject.command if subject.has_own_flags else add_flags(subject.command, plan.replaces)
-        tester = ComponentTester(plan.operator(command), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
+        tester = ComponentTester(_make_operator(plan, subject), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
         super().__init__(plan, tester, options, limits)
 
     def replay_words(self, case: Case, *forbidden: str) -> list[str]:
@@ -87,6 +86,16 @@ class ComponentCampaign(Campaign):
         return super()._identity(), sorted((name, sorted(hazard.when)) for name, hazard in self.hazards.items())
 
 
-def _choose_hazards(plan: Plan, subject: Subject) -> Mapping[str, Hazard]:
-    hazards = {**read_hazards(str(HAZARDS)), **plan.hazards}
-    return {name: hazard for name, hazard in hazards.items() if name not in subject.forbidden}
+def read_known_hazards(plan: Plan) -> dict[str, Hazard]:
+    """Return the hazards of every plan, and those of this one."""
+    return {**read_hazards(str(HAZARDS)), **plan.hazards}
+
+
+def _make_operator(plan: Plan, subject: Subject) -> Operator:
+    if subject.has_own_flags:
+        return plan.operator(subject.command)
+    command = add_flags(subject.command, plan.replaces)
+    file = find_configuration(subject.command)
+    if file is None:
+        return plan.operator(command)
+    return plan.operator([*command, "--config={configuration}"])._replace(configuration=adapt_configuration(file))

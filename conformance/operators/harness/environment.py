@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.serve.credentials import NAME, Certificate, write_certificate, write_kubeconfig
 
 LOOPBACK = "127.0.0.1"
-PLACEHOLDER = re.compile(r"\{(kubeconfig|port|webhook_port|certificates|replica)\}")
+PLACEHOLDER = re.compile(r"\{(kubeconfig|port|webhook_port|certificates|replica|configuration)\}")
 OTHER_CLUSTERS = re.compile(r"KUBECONFIG|KUBERNETES_.*|KUBE_(?!FEATURE_).*|K8S_AUTH_.*|HELM_KUBE.*")
 """The caller's variables with which client-go, fabric8, Terraform, Ansible or Helm would find another cluster."""
 IN_CLUSTER = re.compile(r"KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT.*)")
@@ -47,6 +47,8 @@ def launch(operator: Operator, replica: int, folder: Path, url: str, identity: C
     write_certificate(identity, certificates)
     (certificates / "ca.crt").write_bytes(identity.certificate)
     values = {"kubeconfig": str(kubeconfig), "certificates": str(certificates), "replica": str(replica)}
+    values["configuration"] = str(folder / "configuration")
+    (folder / "configuration").write_text(operator.configuration.replace("{kubeconfig}", str(kubeconfig)), encoding="utf-8")
     ports: list[int] = []
     with ExitStack() as reserved:  # all stay bound until the last is chosen, so they differ
 

@@ -52,6 +52,8 @@ class Operator(NamedTuple):
     replaces: tuple[str, ...] = ()
     """What runs during the setup only, since the command stands in for it: kube-scheduler, kube-controller-manager, or
     controllers by their names in `--controllers`."""
+    configuration: str = ""
+    """The text of the file that the placeholder `{configuration}` names. It may contain `{kubeconfig}`."""
 
 
 class Point(NamedTuple):
