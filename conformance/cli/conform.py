@@ -64,7 +64,7 @@ def _add_command(name: str, example: str) -> None:
     ) -> int:
         from kubeproof.conformance.conform.campaign import Subject
         from kubeproof.conformance.conform.components import COMPONENTS
-        from kubeproof.conformance.conform.result import KIND, check_component
+        from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
 
         component = COMPONENTS[name]
         if is_listing:
@@ -72,6 +72,8 @@ def _add_command(name: str, example: str) -> None:
             return 0
         subject = Subject(component, (*component.require_command(command),), no_flags, frozenset(forbids))
         plans = plans or (*component.find_plans(),)
+        if forbids:
+            require_hazards(forbids, plans, component)
 
         def judge(plan: str, limits: Limits) -> Result:
             title = f"{plan} ({plans.index(plan) + 1} of {len(plans)})"

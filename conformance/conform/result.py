@@ -5,20 +5,22 @@ from __future__ import annotations
 import os
 import shlex
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject
+from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
 from kubeproof.conformance.conform.components import VERSION, Component
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.hazards import Hazard
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import DECIDED, run_campaign
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.names import require_known, similar
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
@@ -44,6 +46,15 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
     if result.verdict is Verdict.HOLDS and hazards:
         message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)
+
+
+def require_hazards(names: Iterable[str], plans: Iterable[str], component: Component) -> None:
+    """Raise InvalidInput unless each name is a hazard of some plan. A plan that cannot be read gets a result of its own."""
+    known: dict[str, Hazard] = {}
+    for plan in plans:
+        with suppress(InvalidInput):
+            known |= read_known_hazards(_read(plan, component))
+    require_known("--forbid", names, known)
 
 
 def _read(name: str, component: Component) -> Plan:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from heapq import merge
 
 from kubeproof.conformance.operators import properties
-from kubeproof.conformance.operators.harness.record import Key, Record, State
+from kubeproof.conformance.operators.groups import describe_write
+from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.oracles import Finding, ending_of, invariant, of_rules
 from kubeproof.conformance.operators.tester import InvariantJudge, Outcome, Task, Tester
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -24,6 +26,7 @@ class ComponentTester(Tester):
         judge = _Judge(self.invariants, harness.objects, task)
         record = harness.run(task.test, judge)
         judge.check_states(record)
+        record = record._replace(timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)))
         return Outcome(record, judge.broken, followers=self._find_followers(record))
 
 
@@ -32,7 +35,17 @@ class _Judge(InvariantJudge):
 
     def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object], task: Task) -> None:
         super().__init__(invariants, setup)
+        self.violations: list[Entry] = []
         self._task = task
+        self._position = 0
+
+    def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
+        before = len(self.broken)
+        self._position += 1
+        super().violated(objects, write)
+        for name in [*self.broken][before:]:
+            self.violations.append(Entry(write.step, self._position, "violation", _state_violation(name)))
+        return ()
 
     def expects(self, step: int, state: State) -> bool | None:
         if step == self._task.last:
@@ -47,7 +60,20 @@ class _Judge(InvariantJudge):
 
 def list_findings(record: Record, broken: Mapping[str, int]) -> list[Finding]:
     """Return what is wrong in a test. Equal end states are not demanded: either of two pods may get the last node."""
-    found = [*(invariant(name, step) for name, step in broken.items()), *of_rules(record), *ending_of(record)]
+    found = [*(_explain(record, name, step) for name, step in broken.items()), *of_rules(record), *ending_of(record)]
     if record.ending.reason == "step-rejected":
         found.append(Finding.of(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
     return found
+
+
+def _explain(record: Record, name: str, step: int) -> Finding:
+    finding = invariant(name, step)
+    for entry in record.timeline:
+        if (entry.kind, entry.text) == ("violation", _state_violation(name)):
+            write = describe_write(record.writes[entry.position - 1], record.test)
+            return finding._replace(effect=f"{finding.effect}, when {write.text}")
+    return finding._replace(effect=f"the invariant {name} is not met once step {step} has converged")
+
+
+def _state_violation(name: str) -> str:
+    return f"{name} is violated"

@@ -99,7 +99,9 @@ def simplest(members: Sequence[Entry]) -> Entry:
 def timeline(record: Record) -> Iterator[Event]:
     """All writes, steps, faults and lines of the log, in their order. The writes of the user are the steps."""
     entries = ((each.position, 0, Event(each.step, each.kind, shortened(each.text))) for each in record.timeline)
-    writes = ((position, 1, _event(each, record.test)) for position, each in enumerate(record.writes) if each.actor != USER)
+    writes = (
+        (position, 1, describe_write(each, record.test)) for position, each in enumerate(record.writes) if each.actor != USER
+    )
     return (event for _, _, event in merge(entries, writes, key=lambda each: each[:2]))
 
 
@@ -126,7 +128,8 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
                 yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
 
 
-def _event(write: RecordedWrite, test: OperatorTest) -> Event:
+def describe_write(write: RecordedWrite, test: OperatorTest) -> Event:
+    """Return who has done what to which object."""
     change = of_change(write.old, write.new)
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()

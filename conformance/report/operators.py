@@ -65,13 +65,15 @@ def _related(group: Mapping[str, Any]) -> list[str]:
 
 
 def _writes(timeline: Sequence[Mapping[str, Any]]) -> list[str]:
-    """What the user, the operator and the faults have done, from the step of the first fault on."""
+    """What the user, the operator and the faults have done, from the step of the first fault to the first violation."""
     events = [each for each in timeline if each["kind"] not in ("log", "cluster")]
     fault = next((number for number, each in enumerate(events) if each["kind"] == "fault"), None)
     if fault is not None:
         step = max((number for number, each in enumerate(events[:fault]) if each["kind"] == "step"), default=0)
         events = events[step:] if fault - step <= 4 else [events[step], {"kind": "", "text": "..."}, *events[fault - 3 :]]
-    texts = [f"{'!' if each['kind'] == 'fault' else ' '} {each['text']}" for each in events]
+    violation = next((number for number, each in enumerate(events) if each["kind"] == "violation"), len(events))
+    events = events[: violation + 1]
+    texts = [f"{'!' if each['kind'] in ('fault', 'violation') else ' '} {each['text']}" for each in events]
     return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
 
 

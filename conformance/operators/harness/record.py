@@ -62,12 +62,13 @@ class RecordedWrite(NamedTuple):
 class Entry(NamedTuple):
     """Something that has happened after `position` writes.
 
-    It is a step of the plan, a fault, the start or end of a process, an error response to the operator, or a line of its log.
+    It is a step of the plan, a fault, the start or end of a process, an error response to the operator, a line of its log,
+    or the violation of an invariant by the last write.
     """
 
     step: int
     position: int
-    kind: Literal["step", "fault", "process", "error", "log"]
+    kind: Literal["step", "fault", "process", "error", "log", "violation"]
     text: str
     replica: int = 0
 
