@@ -83,7 +83,12 @@ def replace(path: str, value: Object) -> Request:
 
 def patch(path: str, uid: str, change: Object) -> Request:
     """Merge a change into the object with a uid, as `kubectl patch` does: lists of conditions by their type, for example."""
-    return _with_body("PATCH", path, {"metadata": {"uid": uid}} | change, "application/strategic-merge-patch+json")
+    return patch_by_name(path, {"metadata": {"uid": uid}} | change)
+
+
+def patch_by_name(path: str, change: Object) -> Request:
+    """Send a strategic merge patch to whichever object has the name when the request arrives."""
+    return _with_body("PATCH", path, change, "application/strategic-merge-patch+json")
 
 
 def merge(path: str, change: Object) -> Request:

@@ -6,13 +6,13 @@ orphans leaves it until its dependents have lost their references. See kubernete
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Generator, Iterable, Iterator
+from collections.abc import Collection, Generator, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent_unless_gone
-from kubeproof.impl.client.requests import Object, Resource, delete, get, merge
+from kubeproof.impl.client.requests import Object, Resource, delete, get, merge, patch
 from kubeproof.impl.client.view import Key, View, by_owner, key_of
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.kinds import STORED, Stored, custom_kinds, definitions_of, kind_of
@@ -21,6 +21,8 @@ FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
 BUILT_IN = frozenset(each.resource for each in STORED)
 UNWATCHED_PERIOD_S = 30
 """An owner of a kind that is not watched is looked for so often."""
+ATTEMPTS = 4
+"""How often the removal of a finalizer is sent if it conflicts (client-go's retry.DefaultBackoff)."""
 
 
 class Item(NamedTuple):
@@ -95,12 +97,14 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Item | Bereft, _now: 
 
 
 def _forsake(item: Item, value: Object, owner: Object) -> Work:
-    """Delete an object whose only owner is gone with its kind. One that has others, and has not changed, loses this one."""
-    if others := [each for each in _owners(value) if each["uid"] != owner["uid"]]:
-        seen = {name: value["metadata"][name] for name in ("uid", "resourceVersion")}
-        yield from sent_unless_gone(merge(item.path, {"metadata": seen | {"ownerReferences": others}}))
+    """Delete an object whose only owner is gone with its kind. One that has others loses this one."""
+    latest = yield from _read_latest(item, value)
+    if latest is None or owner not in _owners(latest):
+        return
+    if len(_owners(latest)) > 1:
+        yield from _disown(item, latest, [owner["uid"]])
     else:
-        yield from _delete(item, value, _policy(value))
+        yield from _delete(item, latest, _policy(latest))
 
 
 def _look(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
@@ -110,16 +114,49 @@ def _look(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
         if ORPHAN in finalizers:
             yield from _orphan(view, item, value)
         elif FOREGROUND in finalizers and not any(_blocks(each, value) for _, each in _dependents(view, value)):
-            yield from _finalize(item, value, FOREGROUND)
+            yield from _stop_waiting(item, value)
         return None
-    return (yield from _collect(bugs, view, item, value)) if _owners(value) else None
+    if all(_is_solid(view, item, owner) for owner in _owners(value)):
+        return None
+    latest = yield from _read_latest(item, value)
+    if latest is None or not _owners(latest):
+        return None
+    return (yield from _collect(bugs, view, item, latest))
+
+
+def _is_solid(view: View, item: Item, owner: Object) -> bool:
+    """Whether the cache has an owner, and it does not wait for its dependents."""
+    kind = kind_of(view, owner)
+    if kind is None:
+        return False
+    found = view.get(kind.resource, _owner_key(kind, item.key.namespace, owner))
+    return found is not None and found["metadata"]["uid"] == owner["uid"] and not _waits(found)
+
+
+def _owner_key(kind: Stored, namespace: str, owner: Object) -> Key:
+    return Key(namespace if kind.is_namespaced else "", owner["name"])
+
+
+def _read_latest(item: Item, value: Object) -> Generator[Request, Response, Object | None]:
+    """Read a cached object from the API server. Return None if it is deleted or replaced (attemptToDeleteItem)."""
+    latest = yield from sent_unless_gone(get(item.path))
+    return latest if latest and latest["metadata"]["uid"] == value["metadata"]["uid"] else None
+
+
+def _stop_waiting(item: Item, value: Object) -> Work:
+    """Release an owner that no cached dependent blocks. One that is not cached yet does not count (k/k#26120)."""
+    if (yield from _read_latest(item, value)):
+        yield from _finalize(item, FOREGROUND)
 
 
 def _orphan(view: View, item: Item, value: Object) -> Work:
-    """Remove the references to an owner from its dependents, then its finalizer."""
+    """Remove the references to an owner from its cached dependents, then its finalizer.
+
+    A dependent that is not cached yet keeps its reference, and is deleted later (k/k#26120).
+    """
     for dependent, each in _dependents(view, value):
         yield from _disown(dependent, each, [value["metadata"]["uid"]])
-    yield from _finalize(item, value, ORPHAN)
+    yield from _finalize(item, ORPHAN)
 
 
 def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
@@ -151,10 +188,11 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
 
 
 def _found(bugs: Bugs, view: View, kind: Stored, namespace: str, owner: Object) -> Generator[Request, Response, Object | None]:
-    """The owner, if there is one of this name with this uid. Only the API server knows that there is none."""
-    key = Key(namespace if kind.is_namespaced else "", owner["name"])
-    found = view.get(kind.resource, key)
-    if not (found and found["metadata"]["uid"] == owner["uid"]) and not bugs.unseen_owners_missing:
+    """Read the owner of this name and uid from the API server, even if it is cached (isDangling)."""
+    key = _owner_key(kind, namespace, owner)
+    if bugs.unseen_owners_missing:
+        found = view.get(kind.resource, key)
+    else:
         found = yield from sent_unless_gone(get(kind.resource.path(*key)))
     return found if found and found["metadata"]["uid"] == owner["uid"] else None
 
@@ -205,37 +243,60 @@ def _blocks(value: Object, owner: Object) -> bool:
 
 
 def _delete(item: Item, value: Object, policy: str) -> Work:
-    """Delete an object that has not changed since it was seen."""
-    metadata = value["metadata"]
-    preconditions = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
-    yield from sent_unless_gone(delete(item.path, metadata["uid"], preconditions=preconditions, propagationPolicy=policy))
+    """Delete an object that has not changed since it was read, or else one whose owners have not (deleteObject)."""
+    uid = value["metadata"]["uid"]
+    preconditions = {"uid": uid, "resourceVersion": value["metadata"]["resourceVersion"]}
+    response = yield delete(item.path, uid, preconditions=preconditions, propagationPolicy=policy)
+    if response.code != 409:
+        _require_success(item, response)
+        return
+    latest = yield from _read_latest(item, value)
+    if latest is None:
+        return
+    if _owners(latest) != _owners(value):
+        raise Failed(f"{item.path}: the owners have changed")
+    yield from sent_unless_gone(delete(item.path, uid, propagationPolicy=policy))
 
 
 def _disown(item: Item, value: Object, owners: Collection[str]) -> Work:
     """Remove the references to owners with these uids."""
-    yield from _change(item, value, lambda each: {"ownerReferences": [one for one in _owners(each) if one["uid"] not in owners]})
+    removals = [{"$patch": "delete", "uid": uid} for uid in owners]
+    kept = [one for one in _owners(value) if one["uid"] not in owners]
+    yield from _patch_owners(item, value, removals, kept)
 
 
 def _unblock(item: Item, value: Object) -> Work:
     """Let no owner wait for an object."""
-    yield from _change(
-        item, value, lambda each: {"ownerReferences": [one | {"blockOwnerDeletion": False} for one in _owners(each)]}
-    )
+    unblocked = [one | {"blockOwnerDeletion": False} for one in _owners(value)]
+    yield from _patch_owners(item, value, unblocked, unblocked)
 
 
-def _finalize(item: Item, value: Object, finalizer: str) -> Work:
-    yield from _change(item, value, lambda each: {"finalizers": [one for one in _finalizers(each) if one != finalizer]})
+def _patch_owners(item: Item, value: Object, changes: list[Object], result: list[Object]) -> Work:
+    """Send the changes as a strategic merge patch. Custom kinds reject that, and get the resulting list (patch.go)."""
+    uid = value["metadata"]["uid"]
+    response = yield patch(item.path, uid, {"metadata": {"uid": uid, "ownerReferences": changes}})
+    if response.code == 415:
+        metadata = {"resourceVersion": value["metadata"]["resourceVersion"], "ownerReferences": result}
+        response = yield merge(item.path, {"metadata": metadata})
+    _require_success(item, response)
 
 
-def _change(item: Item, value: Object, metadata: Callable[[Object], Object]) -> Work:
-    """Change the metadata of an object. If it has changed since it was seen, its newest state is read."""
-    found: Object | None = value
-    while found and found["metadata"]["uid"] == value["metadata"]["uid"]:
-        seen = {name: found["metadata"][name] for name in ("uid", "resourceVersion")}
-        request = merge(item.path, {"metadata": seen | metadata(found)})
-        response = yield request
-        if response.code != 409:
-            if response.code >= 400 and response.code != 404:
-                raise Failed(f"{request.path}: {response.code} {response.body.get('message', '')}")
+def _finalize(item: Item, finalizer: str) -> Work:
+    """Remove a finalizer from whichever object has the name now (removeFinalizer)."""
+    for _ in range(ATTEMPTS):
+        latest = yield from sent_unless_gone(get(item.path))
+        if latest is None or finalizer not in _finalizers(latest):
             return
-        found = yield from sent_unless_gone(get(item.path))
+        kept = [one for one in _finalizers(latest) if one != finalizer]
+        metadata = {"resourceVersion": latest["metadata"]["resourceVersion"], "finalizers": kept}
+        response = yield merge(item.path, {"metadata": metadata})
+        if response.code != 409:
+            _require_success(item, response)
+            return
+    raise Failed(f"{item.path}: the removal of {finalizer} conflicts")
+
+
+def _require_success(item: Item, response: Response) -> None:
+    """Raise Failed unless a write has succeeded, or its object is deleted."""
+    if response.code >= 400 and response.code != 404:
+        raise Failed(f"{item.path}: {response.code} {response.body.get('message', '')}")

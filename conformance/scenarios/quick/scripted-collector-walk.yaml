@@ -3,4 +3,4 @@ system: scripted
 options: {script: collector-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 323}
+  - {size: {}, states: 349}

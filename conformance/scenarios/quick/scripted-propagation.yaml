@@ -3,4 +3,4 @@ system: scripted
 options: {script: propagation, races: true, delays: true, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 334}
+  - {size: {}, states: 385}

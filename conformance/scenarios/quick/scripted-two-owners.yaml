@@ -3,4 +3,4 @@ system: scripted
 options: {script: two-owners, races: true, delays: true, breaks: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 417}
+  - {size: {}, states: 463}

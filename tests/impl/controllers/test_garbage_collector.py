@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.controller import Change
-from kubeproof.impl.client.requests import CONFIG_MAPS
+from kubeproof.impl.client.requests import CONFIG_MAPS, SECRETS
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
@@ -112,6 +112,52 @@ def test_owners_that_came_again_while_nobody_looked() -> None:
     old, new = ({"metadata": {"name": "parent", "uid": uid}} for uid in "12")
     (keys,) = [each.keys for each in garbage_collector(NO_BUGS).watches if each.resource == CONFIG_MAPS]
     assert [*keys(view, Change(CONFIG_MAPS, old, new))] == [Item(CONFIG_MAPS, Key("", "child"))]
+
+
+def test_an_object_and_its_owner_are_read_before_the_deletion() -> None:
+    """garbagecollector.go, attemptToDeleteItem and isDangling."""
+    world = World(garbage_collector(NO_BUGS))
+    world.create("child", metadata=owned_by(world.create("parent")))
+    world.do("DELETE", f"{MAPS}/parent", {"propagationPolicy": "Foreground"})
+    sent = [(each.method, each.path.rpartition("/")[2]) for each in world.requests if each.path.endswith(("child", "parent"))]
+    deletion = sent.index(("DELETE", "child"))
+    assert sent[deletion - 2 : deletion] == [("GET", "child"), ("GET", "parent")]
+
+
+@pytest.mark.parametrize(
+    ("change", "deletions", "left"), [({"labels": {"a": "b"}}, 2, []), ({"ownerReferences": None}, 1, ["child"])]
+)
+def test_a_conflicting_deletion_is_repeated_unless_the_owners_changed(change: Any, deletions: int, left: list[str]) -> None:
+    """operations.go, deleteObject."""
+    world = World(garbage_collector(NO_BUGS))
+    world.create("child", metadata=owned_by(GHOST))
+    world.before("DELETE", lambda: world.patch(f"{MAPS}/child", {"metadata": change}))
+    world.settle()
+    versioned = [b"resourceVersion" in each.body for each in world.requests if each.method == "DELETE"]
+    assert (versioned, names(world.get(MAPS))) == ([True, False][:deletions], left)
+
+
+def test_orphaning_does_not_conflict_with_other_changes() -> None:
+    """patch.go, GenerateDeleteOwnerRefStrategicMergeBytes; operations.go, removeFinalizer."""
+    world = World(garbage_collector(NO_BUGS))
+    world.create("child", metadata=owned_by(world.create("parent")))
+    world.before("PATCH", lambda: world.patch(f"{MAPS}/child", {"metadata": {"labels": {"a": "b"}}}))
+    world.do("DELETE", f"{MAPS}/parent", {"propagationPolicy": "Orphan"})
+    patches = [each.headers["content-type"] for each in world.requests if each.method == "PATCH"]
+    assert patches == ["application/strategic-merge-patch+json", "application/merge-patch+json"]
+    assert names(world.get(MAPS)) == ["child"]
+
+
+def test_an_orphan_that_is_not_cached_yet_is_deleted() -> None:
+    """garbagecollector.go, orphanDependents; k/k#26120."""
+    world, secrets = World(garbage_collector(NO_BUGS)), "/api/v1/namespaces/default/secrets"
+    owner = world.create("parent")
+    world.settle()
+    world.create("child", secrets, metadata=owned_by(owner))
+    world.send("DELETE", f"{MAPS}/parent", {"propagationPolicy": "Orphan"})
+    world.settle(late=(SECRETS,))
+    world.settle()
+    assert not world.find(f"{secrets}/child")
 
 
 # ---- kinds that users define

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from random import Random
 from typing import Any
 
@@ -26,6 +26,9 @@ class World(Client):
         self.now = START
         self.server = Alone(lambda: timestamp(self.now), Random(1))
         self.writes: list[tuple[str, str, str]] = []
+        self.requests: list[Request] = []
+        """All requests of the controllers, except watches."""
+        self._interruptions: dict[str, Callable[[], object]] = {}
         self._controllers, self._bugs = controllers, bugs
         self.create("default", "/api/v1/namespaces/default/serviceaccounts")
         self.restart()
@@ -64,7 +67,16 @@ class World(Client):
         code, answer = self.send("GET", path)
         return answer if code == 200 else None
 
+    def before(self, method: str, interruption: Callable[[], object]) -> None:
+        """Call a function just before the next request with this method arrives. A Response that it returns is the response."""
+        self._interruptions[method] = interruption
+
     def _handle(self, request: Request) -> Response:
+        if "watch" not in request.query:
+            self.requests.append(request)
+            instead = self._interruptions.pop(request.method, lambda: None)()
+            if isinstance(instead, Response):
+                return instead
         response = self.server.handle(request)
         if request.method != "GET" and response.code < 300:
             self.writes.append((request.headers["user-agent"].partition("/")[2], request.method, request.path))
