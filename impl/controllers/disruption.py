@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterable
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, no_keys, sent
 from kubeproof.impl.client.requests import (
     DEPLOYMENTS,
     POD_DISRUPTION_BUDGETS,
@@ -53,17 +53,33 @@ def _reconcile(view: View, _memory: None, key: Key | tuple[str, Key], now: float
     try:
         expected, desired = yield from _expected(view, budget["spec"], pods)
     except NotCountable as problem:
-        status = _with_allowance(budget["status"] | {"disruptionsAllowed": 0}, "SyncFailed", str(problem), now)
-    else:
-        counts = {"currentHealthy": healthy, "desiredHealthy": desired, "expectedPods": expected}
-        counts |= {"disruptionsAllowed": max(0, healthy - desired) if expected else 0}
-        kept = {name: timestamp(end - DELETION_S) for name, end in disrupted.items()}
-        status = {name: each for name, each in budget["status"].items() if name != "disruptedPods"} | counts
-        status |= {"observedGeneration": budget["metadata"]["generation"]} | ({"disruptedPods": kept} if kept else {})
-        status = _with_allowance(status, "SufficientPods" if counts["disruptionsAllowed"] else "InsufficientPods", "", now)
+        yield from _fail_safe(budget, str(problem), now)
+        return None
+    counts = {"currentHealthy": healthy, "desiredHealthy": desired, "expectedPods": expected}
+    counts |= {"disruptionsAllowed": max(0, healthy - desired) if expected else 0}
+    kept = {name: timestamp(end - DELETION_S) for name, end in disrupted.items()}
+    status = {name: each for name, each in budget["status"].items() if name != "disruptedPods"} | counts
+    status |= {"observedGeneration": budget["metadata"]["generation"]} | ({"disruptedPods": kept} if kept else {})
+    status = _with_allowance(status, "SufficientPods" if counts["disruptionsAllowed"] else "InsufficientPods", "", now)
     if status != budget["status"]:
-        yield from sent(replace(f"{POD_DISRUPTION_BUDGETS.path(*key)}/status", budget | {"status": status}))
+        response = yield _replace_status(budget, status)
+        if response.code == 409:
+            raise Failed(response.body["message"])
+        if response.code >= 400:
+            yield from _fail_safe(budget, response.body.get("message", ""), now)
+            return None
     return Next(after_s=min(disrupted.values()) - now if disrupted else None)
+
+
+def _fail_safe(budget: Object, problem: str, now: float) -> Work:
+    """Allow no eviction after an error other than a conflict. The change of the status triggers the next sync (failSafe)."""
+    status = _with_allowance(budget["status"] | {"disruptionsAllowed": 0}, "SyncFailed", problem, now)
+    if status != budget["status"]:
+        yield from sent(_replace_status(budget, status))
+
+
+def _replace_status(budget: Object, status: Object) -> Request:
+    return replace(f"{POD_DISRUPTION_BUDGETS.path(*key_of(budget))}/status", budget | {"status": status})
 
 
 def _pods(view: View, budget: Object) -> list[Object]:
@@ -99,7 +115,8 @@ def _total_scale(view: View, pods: Iterable[Object]) -> Reading:
             continue
         replica_set = view.get(REPLICA_SETS, (namespace, owner["name"])) if owner["kind"] == "ReplicaSet" else None
         above = _controller(replica_set) if replica_set and replica_set["metadata"]["uid"] == owner["uid"] else None
-        if above and above["kind"] == "Deployment":
+        # The ReplicaSet of a Deployment that is not cached counts by itself (getPodDeployment, getScaleController).
+        if above and above["kind"] == "Deployment" and _find_cached(view, namespace, above):
             owner = above
         scales[owner["uid"]] = yield from _scale(view, namespace, owner)
     return sum(scales.values())
@@ -110,16 +127,25 @@ def _controller(value: Object) -> Object | None:
 
 
 def _scale(view: View, namespace: str, owner: Object) -> Reading:
-    """The replicas of an owner. Those of kinds that are not watched are read from the subresource scale."""
-    resource = SCALABLE.get(owner["kind"]) if owner["apiVersion"] == "apps/v1" else None
-    if resource is not None:
-        found = view.get(resource, (namespace, owner["name"]))
-    else:
-        response = yield get(f"{(yield from _scalable(owner)).path(namespace, owner['name'])}/scale")
+    """Return the replicas of an owner. If it is not cached, they are read from its subresource scale (getScaleController)."""
+    found = _find_cached(view, namespace, owner)
+    if found is None:
+        resource = _watched_resource(owner) or (yield from _scalable(owner))
+        response = yield get(f"{resource.path(namespace, owner['name'])}/scale")
         found = response.body if response.code == 200 else None
     if found is None or found["metadata"]["uid"] != owner["uid"]:
         raise NotCountable(f"found no controller {owner['kind']} {owner['name']}")
     return int(found["spec"].get("replicas", 0))
+
+
+def _find_cached(view: View, namespace: str, owner: Object) -> Object | None:
+    resource = _watched_resource(owner)
+    found = view.get(resource, (namespace, owner["name"])) if resource else None
+    return found if found and found["metadata"]["uid"] == owner["uid"] else None
+
+
+def _watched_resource(owner: Object) -> Resource | None:
+    return SCALABLE.get(owner["kind"]) if owner["apiVersion"] == "apps/v1" else None
 
 
 def _scalable(owner: Object) -> Generator[Request, Response, Resource]:

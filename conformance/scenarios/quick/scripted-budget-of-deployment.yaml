@@ -3,4 +3,4 @@ system: scripted
 options: {script: budget-of-deployment}
 expected: holds
 distinct:
-  - {size: {}, states: 15}
+  - {size: {}, states: 19}

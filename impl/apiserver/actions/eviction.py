@@ -26,8 +26,7 @@ EVICTED = {
     "message": "Eviction API: evicting",
 }
 EVICTION = Kind("policy", "v1", "Eviction", "evictions")
-FREE = ("Succeeded", "Failed", "Pending")
-"""Phases in which a pod counts for no budget."""
+ENDED = ("Succeeded", "Failed")
 WAITING_MAX = 2000
 """As many evictions may wait for the controller to notice them."""
 
@@ -43,26 +42,58 @@ def evict(admission: Admission, target: Target, request: Request, context: Conte
     options = DeleteOptions.of(eviction.get("deleteOptions") or {})
     options = options._replace(dry_run=context.dry_run or options.dry_run)
     context = replace(context, dry_run=options.dry_run)
+    while not (yield from _try_eviction(admission, target, options, context)):
+        pass
+    return 201, CREATED
+
+
+def _try_eviction(admission: Admission, target: Target, options: DeleteOptions, context: Context) -> Operation[bool]:
+    """Evict a pod. Returns False if it was pending, and has changed before its deletion.
+
+    A pod that is pending or not ready bypasses its budget, so it is deleted only in the version that was read.
+    """
     pod = yield from read(target)
-    if not pod["metadata"].get("deletionTimestamp") and pod["status"].get("phase") not in FREE:
-        yield from _ask_budget(pod, target, context)
+    phase = pod["status"].get("phase")
+    bypassed = None
+    is_pending = False
+    if not pod["metadata"].get("deletionTimestamp") and phase not in ENDED:
+        if phase == "Pending":
+            is_pending = True
+        else:
+            bypassed = yield from _ask_budget(pod, target, context)
+    is_guarded = options.resource_version is None and (is_pending or bypassed is not None)
+    if is_guarded:
+        options = options._replace(resource_version=pod["metadata"]["resourceVersion"])
+    try:
+        yield from _announce_and_delete(admission, target, options, context)
+    except ApiError as error:
+        if error.code != 409 or not is_guarded:
+            raise
+        if bypassed:
+            raise _still_processed(bypassed) from None
+        if options.uid not in (None, pod["metadata"]["uid"]):
+            raise
+        return False
+    return True
+
+
+def _announce_and_delete(admission: Admission, target: Target, options: DeleteOptions, context: Context) -> Operation[None]:
     if not context.dry_run:
         announced = yield from _announce(target, options, context.now)
         if announced and options.resource_version is not None:
             options = options._replace(resource_version=announced["metadata"]["resourceVersion"])
     yield from delete(target, options, admission, context)
-    return 201, CREATED
 
 
-def _ask_budget(pod: Object, target: Target, context: Context) -> Operation[None]:
-    """Count the eviction in the budget of the pod. Raises ApiError if the budget does not allow it."""
+def _ask_budget(pod: Object, target: Target, context: Context) -> Operation[Object | None]:
+    """Count the eviction in the budget of the pod, or return the budget that it bypasses. Raises ApiError if it is rejected."""
     while True:
         budget = yield from _budget(pod, target.namespace)
         if budget is None or _is_free(pod, budget):
-            return
+            return budget
         _require_allowance(budget)
         if context.dry_run:
-            return
+            return None
         status = dict(budget["status"])
         status["disruptedPods"] = (status.get("disruptedPods") or {}) | {target.name: context.now}
         changed = budget | {"status": status}
@@ -71,7 +102,7 @@ def _ask_budget(pod: Object, target: Target, context: Context) -> Operation[None
             yield from storage.replace(_budgets(target.namespace, budget["metadata"]["name"]).key, changed, budget)
         except (PreconditionFailed, NotFound):
             continue
-        return
+        return None
 
 
 def _budgets(namespace: str, name: str = "") -> Target:
@@ -103,13 +134,18 @@ def _require_allowance(budget: Object) -> None:
     name, status = budget["metadata"]["name"], budget["status"]
     allowed = status.get("disruptionsAllowed") or 0
     if (status.get("observedGeneration") or 0) < budget["metadata"].get("generation", 0):
-        raise _too_many(f"The disruption budget {name} is still being processed by the server.", retry_after=10)
+        raise _still_processed(budget)
     if allowed < 0 or len(status.get("disruptedPods") or ()) > WAITING_MAX:
         message = f'poddisruptionbudget.policy "{name}" is forbidden: too many evictions not confirmed by PDB controller'
         raise ApiError(403, "Forbidden", message, group="policy", kind="poddisruptionbudget", name=name)
     if not allowed:
         healthy, current = status.get("desiredHealthy"), status.get("currentHealthy")
         raise _too_many(f"The disruption budget {name} needs {healthy} healthy pods and has {current} currently")
+
+
+def _still_processed(budget: Object) -> ApiError:
+    name = budget["metadata"]["name"]
+    return _too_many(f"The disruption budget {name} is still being processed by the server.", retry_after=10)
 
 
 def _too_many(cause: str, retry_after: int = 0) -> ApiError:

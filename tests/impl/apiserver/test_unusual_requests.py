@@ -64,6 +64,29 @@ def test_a_budget_with_an_empty_selector_covers_all_pods(selector: object, code:
     assert client.send("POST", f"{pod}/eviction", {"metadata": {"name": "a"}})[0] == code
 
 
+@pytest.mark.parametrize("phase", ["Pending", "Running"])
+def test_a_pod_that_becomes_ready_during_its_eviction_does_not_bypass_its_budget(phase: str) -> None:
+    """eviction.go, setPreconditionsResourceVersion."""
+    client, pod = Client(), f"{in_default('pods')}/a"
+    client.create("default", in_default("serviceaccounts"))
+    client.create("a", in_default("pods"), spec=POD)
+    client.patch(f"{pod}/status", {"status": {"phase": phase}})
+    spec = {"selector": {}, "minAvailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
+    client.create("all", "/apis/policy/v1/namespaces/default/poddisruptionbudgets", spec=spec)
+    access = client.server.access_store
+
+    def become_ready(request: Any) -> Any:
+        response = access(request)
+        if "/pods/" in str(request):
+            client.server.access_store = access
+            client.patch(f"{pod}/status", {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}})
+        return response
+
+    client.server.access_store = become_ready
+    assert client.send("POST", f"{pod}/eviction", {"metadata": {"name": "a"}})[0] == 429
+    assert "deletionTimestamp" not in client.get(pod)["metadata"]
+
+
 def test_names() -> None:
     client, services, spec = Client(), in_default("services"), {"ports": [{"port": 80}]}
     assert causes(client.send("POST", services, {"spec": spec})) == {"spec.clusterIPs"}

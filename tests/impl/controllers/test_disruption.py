@@ -6,10 +6,13 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.client.requests import REPLICA_SETS
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.tests.impl.controllers.bench import PATHS, Bench, conditions, workload
+from tests.impl.controllers.world import World
 
 SELECTOR = {"matchLabels": {"app": "web"}}
 POD = {"containers": [{"name": "main", "image": "app:1"}]}
@@ -78,3 +81,26 @@ def test_only_one_of_several_budgets_is_woken() -> None:
         bench.create("PodDisruptionBudget", name, spec={"minAvailable": 1, "selector": SELECTOR})
     bench.create("Pod", "a", metadata={"labels": {"app": "web"}}, spec=POD)
     assert (counts(bench, "first"), counts(bench, "second")) == ((1, 1, 1, 0), (0, 1, 0, 0))
+
+
+def test_the_scale_of_an_owner_that_is_not_cached_is_read() -> None:
+    """disruption.go, getScaleController."""
+    world = World(DISRUPTION)
+    world.settle()
+    uid = world.create("web", PATHS["ReplicaSet"], spec=workload(replicas=3))["metadata"]["uid"]
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": uid, "controller": True}
+    world.create("p", PATHS["Pod"], metadata={"labels": {"app": "web"}, "ownerReferences": [owner]}, spec=POD)
+    world.create("web", PATHS["PodDisruptionBudget"], spec={"maxUnavailable": 1, "selector": SELECTOR})
+    world.settle(late=(REPLICA_SETS,))
+    assert world.get(f"{PATHS['PodDisruptionBudget']}/web")["status"]["expectedPods"] == 3
+
+
+@pytest.mark.parametrize(("code", "fails_safe"), [(500, True), (409, False)])
+def test_an_error_other_than_a_conflict_forbids_evictions(code: int, fails_safe: bool) -> None:
+    """disruption.go, sync and failSafe."""
+    world = World(DISRUPTION)
+    world.create("web", PATHS["PodDisruptionBudget"], spec={"minAvailable": 1, "selector": SELECTOR})
+    world.before("PUT", lambda: Response(code, {"message": "failed"}))
+    world.pass_time(1)
+    assert any(b"SyncFailed" in each.body for each in world.requests) == fails_safe
+    assert conditions(world.get(f"{PATHS['PodDisruptionBudget']}/web")) == {"DisruptionAllowed": "False InsufficientPods"}

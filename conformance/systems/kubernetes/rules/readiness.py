@@ -45,7 +45,10 @@ def _find_workload(objects: Objects, value: Object) -> Object | None:
     (reference,) = [owner for owner in owners(value) if owner.get("controller")]
     found = objects.owner(value, reference)
     has_deployment = any(owner.get("controller") and owner["kind"] == "Deployment" for owner in owners(found))
-    return _find_workload(objects, found) if found and has_deployment and reference["kind"] == "ReplicaSet" else found
+    if found and has_deployment and reference["kind"] == "ReplicaSet":
+        # Without its Deployment, a ReplicaSet counts by itself (disruption.go, getScaleController).
+        return _find_workload(objects, found) or found
+    return found
 
 
 def _count_needed(objects: Objects, budget: Object) -> float | None:
