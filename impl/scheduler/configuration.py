@@ -66,6 +66,8 @@ class Configuration(NamedTuple):
     max_backoff_s: int = 10
     is_concurrent: bool = False
     """Whether the scheduler takes events while it waits for responses. The real one does."""
+    preempts_with_uid: bool = False
+    """A fix that Kubernetes lacks: a victim is marked and deleted with its uid. Otherwise its successor may be hit."""
 
 
 DEFAULT = Configuration()

@@ -93,6 +93,7 @@ class Scheduler:
     def __init__(self, configuration: Configuration = DEFAULT, bugs: Bugs = NO_BUGS, notify: Notify = lambda *_: None) -> None:
         """Create a scheduler that has observed nothing. `notify` receives Events about pods, and affects no step."""
         self._bugs, self._notify = bugs, notify
+        self._preempts_with_uid = configuration.preempts_with_uid
         self._profiles = {profile.scheduler_name: profile for profile in configuration.profiles}
         self._plugins = {
             name: {plugin.name: plugin for point in EXTENSION_POINTS for plugin in getattr(profile, point)}
@@ -162,7 +163,7 @@ class Scheduler:
         task = self._tasks[number]
         response = response or NO_RESPONSE
         if isinstance(task, Writing):
-            self._written(number, task, response.code < 300 or response.code in GONE, now)
+            self._written(number, task, response.code, now)
         elif response.code < UNKNOWN_CODE or self._bugs.unknown_binding_forgotten:
             self._tasks[number] = task.answered(response)
             self._advance(number, now)
@@ -344,16 +345,22 @@ class Scheduler:
             for victim in victims:
                 notice = Notice(_reference(victim), "Preempted", "Preempting", related=_reference(queued.pod))
                 self._notify(notice, f"Preempted by pod {queued.pod.uid} on node {made.chosen.node}", now)
-            self._write(Eviction(queued.pod, made.chosen.node, victims, made.cleared if victims else ()), now)
+            cleared = made.cleared if victims else ()
+            self._write(Eviction(queued.pod, made.chosen.node, victims, cleared, self._preempts_with_uid), now)
 
     def _put_back(self, queued: QueuedPod, failure: Failure, changes: Iterable[Change], now: float) -> None:
-        """Put a pod back into the queue, and report why it has no node, unless it was deleted or bound meanwhile."""
+        """Put a pod back into the queue, unless it was deleted or bound meanwhile, and report why it has no node.
+
+        Even a pod that is bound by now gets that report (schedule_one.go, handleSchedulingFailure).
+        """
         pod = self._pods.get(queued.pod.key)
         if pod and pod.uid == queued.pod.uid and not pod.node_name:
             self._queue.put_back(queued._replace(pod=pod), failure.rejected_by, changes, now)
             self._nominator.nominate(pod, pod.nominated_node if failure.nomination is None else failure.nomination)
-            self._notify(Notice(_reference(pod), "FailedScheduling", "Scheduling", "Warning"), failure.message, now)
-            self._write(Report(pod, failure.reason, failure.message, failure.nomination), now)
+        else:
+            pod = queued.pod
+        self._notify(Notice(_reference(pod), "FailedScheduling", "Scheduling", "Warning"), failure.message, now)
+        self._write(Report(pod, failure.reason, failure.message, failure.nomination), now)
 
     def _release(self, pod: PodInfo, now: float) -> None:
         """Forget that a pod is going to be on a node."""
@@ -404,11 +411,13 @@ class Scheduler:
         """Begin to send the requests of a report or an eviction."""
         self._send_next(self._free_number(), Writing(work), now)
 
-    def _written(self, number: int, writing: Writing, has_worked: bool, now: float) -> None:
+    def _written(self, number: int, writing: Writing, code: int, now: float) -> None:
         """Continue after a response. After an error nothing more is sent, and a preempting pod is scheduled again."""
         del self._tasks[number]
-        if has_worked:
-            self._send_next(number, writing._replace(answered=writing.answered + 1), now)
+        if code < 300 or code in GONE:
+            self._send_next(number, Writing(writing.work, writing.answered + 1), now)
+        elif writing.is_retried(code, now):
+            self._send_next(number, writing._replace(failures=writing.failures + 1), now)
         elif isinstance(writing.work, Eviction):
             self._queue.activate(writing.work.pod)
 

@@ -1,6 +1,7 @@
 """What the scheduler writes besides bindings: the status of pods that wait, and the eviction of others.
 
-Each is a value that yields requests one after the other. It goes on after every answer, and is given up after an error.
+Each is a value that yields requests one after the other. It resumes after each response, and ends after an error.
+All name their pod without its uid (kubernetes, pkg/scheduler/util/utils.go, PatchPodStatus and DeletePod).
 """
 
 from __future__ import annotations
@@ -11,8 +12,12 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.requests import PODS, delete, patch
+from kubeproof.impl.client.requests import PODS, delete, delete_by_name, patch, patch_by_name
 from kubeproof.impl.scheduler.framework import PodInfo
+
+PATCH_ATTEMPTS = 4
+RETRIABLE = (500, 503)
+"""After these status codes a patch is sent again (Retriable)."""
 
 
 class Report(NamedTuple):
@@ -32,7 +37,7 @@ class Report(NamedTuple):
         if self.nomination is not None and self.nomination != self.pod.nominated_node:
             status["nominatedNodeName"] = self.nomination or None
         if status:
-            yield _patch_status(self.pod, status)
+            yield patch_by_name(f"{PODS.path(*self.pod.key)}/status", {"status": status})
 
 
 class Eviction(NamedTuple):
@@ -45,6 +50,7 @@ class Eviction(NamedTuple):
     node: str
     victims: tuple[PodInfo, ...]
     cleared: tuple[PodInfo, ...] = ()
+    has_uids: bool = False
 
     def requests(self, now: float) -> Iterator[Request]:
         """Clear the nominations, then mark and delete each victim."""
@@ -53,9 +59,11 @@ class Eviction(NamedTuple):
         message = f"{self.pod.scheduler_name}: preempting to accommodate a higher priority pod"
         condition = {"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler", "message": message}
         for victim in self.victims:
+            path = PODS.path(*victim.key)
             if status := _with_condition(victim, condition, now):
-                yield _patch_status(victim, status)
-            yield delete(PODS.path(*victim.key), victim.uid)
+                change = {"status": status}
+                yield patch(f"{path}/status", victim.uid, change) if self.has_uids else patch_by_name(f"{path}/status", change)
+            yield delete(path, victim.uid) if self.has_uids else delete_by_name(path)
 
 
 class Writing(NamedTuple):
@@ -63,10 +71,17 @@ class Writing(NamedTuple):
 
     work: Report | Eviction
     answered: int = 0
+    failures: int = 0
+    """How often the next request has failed."""
 
     def request(self, now: float) -> Request | None:
         """The next request."""
         return next(islice(self.work.requests(now), self.answered, None), None)
+
+    def is_retried(self, code: int, now: float) -> bool:
+        """Return whether the next request is sent again after a response with this status code."""
+        request = self.request(now)
+        return request is not None and request.method == "PATCH" and code in RETRIABLE and self.failures + 1 < PATCH_ATTEMPTS
 
 
 def _with_condition(pod: PodInfo, condition: dict[str, Any], now: float) -> dict[str, Any]:
@@ -80,7 +95,3 @@ def _with_condition(pod: PodInfo, condition: dict[str, Any], now: float) -> dict
     if generation := pod.object["metadata"].get("generation"):
         condition = condition | {"observedGeneration": generation}
     return {"conditions": [condition]}
-
-
-def _patch_status(pod: PodInfo, status: dict[str, Any]) -> Request:
-    return patch(f"{PODS.path(*pod.key)}/status", pod.uid, {"status": status})

@@ -5,5 +5,5 @@ bugs: [missed_pod_deletions]
 expected: violated
 property: memory_is_right
 distinct:
-  - {size: {}, states: 28}
+  - {size: {}, states: 29}
 bug: {}

@@ -5,4 +5,4 @@ expected: violated
 property: nodes_have_room
 bug: {reference: "k/k#60469, k/k#65257", control: {cluster: one-scheduler}, refused_by: {scheduling: start.no_other_leader}}
 distinct:
-  - {size: {}, states: 355}
+  - {size: {}, states: 359}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: assumed-pods, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 183}
+  - {size: {}, states: 122}

@@ -4,4 +4,4 @@ options: {script: storage, delays: true}
 expected: holds
 refines: [volume_binding]
 distinct:
-  - {size: {}, states: 186}
+  - {size: {}, states: 188}

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.impl.client.requests import Resource, get, replace
+from kubeproof.impl.client.requests import Resource, replace
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -124,9 +124,7 @@ class VolumeBinding(Plugin):
     def pre_bind(self, pod: PodInfo, node: str, reserved: Reserved) -> Work:
         for resource, info in reserved:
             path = (VOLUMES if resource == "persistentvolumes" else CLAIMS).path(info.namespace, info.name)
-            stored = yield get(path)
-            if stored.code == 200 and not _is_written(ObjectInfo(stored.body), info):
-                stored = yield replace(path, dict(info.object))
+            stored = yield replace(path, dict(info.object))
             if stored.code != 200:
                 return Status(Code.ERROR, (f"binding volumes: {stored.body['message']}",))
         return None
@@ -192,9 +190,3 @@ def _bound_to(volume: ObjectInfo, claim: ObjectInfo) -> ObjectInfo:
 def _annotated(info: ObjectInfo, annotations: Mapping[str, str]) -> ObjectInfo:
     metadata: Object = info.object["metadata"]
     return ObjectInfo({**info.object, "metadata": {**metadata, "annotations": {**info.annotations, **annotations}}})
-
-
-def _is_written(stored: ObjectInfo, wanted: ObjectInfo) -> bool:
-    """Whether the object has what was reserved, perhaps by a request whose response was lost."""
-    claims = [(each.spec.get("claimRef") or {}).get("uid") for each in (stored, wanted)]
-    return claims[0] == claims[1] and stored.annotations.get(SELECTED_NODE) == wanted.annotations.get(SELECTED_NODE)

@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import Code, Plugin, PodInfo, Snapshot, Status
 from tests.impl.apiserver.client import in_default
@@ -95,6 +97,49 @@ def test_a_failed_eviction_is_tried_again() -> None:
     assert "deletionTimestamp" not in pod_of(world, "old")["metadata"]
     world.settle()
     assert "deletionTimestamp" in pod_of(world, "old")["metadata"]
+
+
+@pytest.mark.parametrize("is_fixed", [False, True])
+def test_a_delayed_preemption_hits_the_successor_of_its_victim(is_fixed: bool) -> None:
+    """util/utils.go, PatchPodStatus and DeletePod."""
+    world = a_full_node(configuration=DEFAULT._replace(preempts_with_uid=is_fixed))
+    world.add_pod("new", priorityClassName="high")
+    world.see()
+    world.schedule()
+    world.delete(f"{PODS}/old")
+    world.add_pod("old", nodeName="a", priorityClassName="high")
+    while world.calls:
+        world.answer()
+    assert ("deletionTimestamp" in pod_of(world, "old")["metadata"]) != is_fixed
+
+
+@pytest.mark.parametrize(("code", "attempts"), [(500, 4), (503, 4), (504, 1)])
+def test_a_patch_of_the_status_is_retried(code: int, attempts: int) -> None:
+    """util/utils.go, Retriable."""
+    world = a_full_node()
+    world.add_pod("new")
+    world.see()
+    world.schedule()
+    sent = 0
+    while world.calls:
+        sent += 1
+        world.calls += world.scheduler.receive(world.calls.pop().number, Response(code, {}), world.now)
+    assert sent == attempts
+
+
+def test_a_failed_binding_is_reported_even_if_the_pod_is_bound() -> None:
+    """schedule_one.go, handleSchedulingFailure."""
+    world = World(AS_RELEASED)
+    world.add_node("a")
+    world.add_pod("web")
+    world.see()
+    world.schedule()
+    number, binding = world.calls.pop()
+    world.client.server.handle(binding)
+    world.see()
+    world.calls += world.scheduler.receive(number, None, world.now)
+    world.settle()
+    assert (world.places(), condition(world, "web")["reason"]) == ({"web": "a"}, "SchedulerError")
 
 
 def test_a_binding_without_an_answer_ends_when_the_pod_is_seen_on_its_node() -> None:

@@ -124,7 +124,7 @@ class Execution(Processes):
         self._script, self._is_setup = script, setup is None
         self._kinds, self._faults, self._points = kinds, deque(faults), 0
         self._actions = deque(script.setup if setup is None else script.actions)
-        self._checker = Checker(() if setup is None else script.rules)
+        self._checker = Checker(() if setup is None else [*script.rules, *script.hazards])
         self._rivals: list[Send | None] = []
         """What comes before each further access of the request that is being interrupted."""
         self.history = self._history(setup)

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property
 from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, QUIESCENT, RACE, Execution, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
@@ -101,6 +102,7 @@ def model(
         messages_max=0,
         always=tuple([_never_violated(id_, sentence) for id_, sentence in (rules | idle).items()]),
         sometimes=tuple(map(_tested, rules)),
+        observable=tuple([_hazard(rule) for rule in executions.script.hazards]),
         describe=executions.describe,
         narrate=executions.narrate,
         bounds={FAULTS: faults},
@@ -109,6 +111,11 @@ def model(
 
 def _never_violated(id_: str, sentence: str) -> Property:
     return Property(id_, sentence, lambda state: id_ not in state.violated)
+
+
+def _hazard(rule: Rule) -> Property:
+    sentence = f"Kubernetes does not guarantee this: {rule.sentence}"
+    return Property(rule.id, sentence, lambda state: rule.id not in state.violated)
 
 
 def _tested(id_: str) -> Property:

@@ -119,6 +119,8 @@ class Script(NamedTuple):
     webhooks: Callable[[Call], Result] | None = None
     """Stands in for all webhooks: no call leaves the process."""
     flags: Flags = Flags()
+    hazards: Sequence[Rule] = ()
+    """The rules that Kubernetes does not keep under this script. They are reported as hazards, and never as holding."""
 
 
 def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:

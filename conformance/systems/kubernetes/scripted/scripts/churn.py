@@ -230,7 +230,7 @@ def queued_pods() -> Script:
 def replaced_victim() -> Script:
     """The victim of a preemption is replaced by a pod of the same name and a higher priority."""
     script = scheduling(_full_node(), _urgent("urgent"), racing(remove("low"), _urgent("low", nodeName="a")))
-    return script._replace(rules=[placement.victims_make_way])
+    return script._replace(rules=[], hazards=[placement.victims_make_way])
 
 
 SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions, queued_pods, replaced_victim
