@@ -1,0 +1,108 @@
+"""How a component is started, and what a plan may say about hazards."""
+
+import json
+import sys
+
+import pytest
+
+from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_flags, get_batching_s
+from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
+from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
+from kubeproof.conformance.operators.hazards import OF_FAULTS, Hazard
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.run.verdict import InvalidInput
+
+MANAGER = COMPONENTS["controller-manager"]
+
+
+def test_the_flags_that_confine_a_component_come_after_those_of_the_user():
+    words = add_flags(["fork", "--secure-port=10257", "--kubeconfig", "admin.conf"], ["job-controller"])
+    assert words[-2:] == ["--kubeconfig={kubeconfig}", "--secure-port=0"]
+    assert "--controllers=job-controller" in words
+
+
+@pytest.mark.parametrize("given", [["--kube-api-qps=5"], ["--kube_api_qps", "5"]])
+def test_other_flags_of_the_user_keep_their_values(given):
+    words = add_flags(["fork", *given], ["kube-scheduler"])
+    assert not [each for each in words[1 + len(given) :] if each.startswith(("--kube-api-qps", "--controllers"))]
+
+
+def test_a_whole_controller_manager_batches_as_its_slowest_controller():
+    assert get_batching_s(["kube-controller-manager"]) >= get_batching_s(["job-controller"]) > 1
+    assert get_batching_s(["replicaset-controller"]) == 0
+
+
+@pytest.mark.parametrize("flag", ["--master=https://127.0.0.1:1", "--controllers=*"])
+def test_flags_that_would_defeat_a_plan_are_invalid(flag):
+    with pytest.raises(InvalidInput, match="expected a command without this flag"):
+        MANAGER.require_command([sys.executable, flag])
+
+
+def test_a_missing_component_gets_one_line_about_where_to_get_it(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(InvalidInput, match=r"^kube-controller-manager: not on the PATH: install kubernetes-server [^\n]*$"):
+        MANAGER.require_command(["--v=2"])
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        'I0101 controllermanager.go:191] "Starting" version="v1.34.3"',
+        '{"msg":"Starting Kubernetes Scheduler","v":0,"version":"v1.34.3"}',
+    ],
+)
+def test_the_version_is_read_from_either_format_of_the_log(line):
+    assert VERSION.search(line)[1] == "v1.34.3"
+
+
+def test_the_last_configuration_counts():
+    assert find_configuration(["scheduler", "--config=a", "--config", "b"]) == "b"
+    assert find_configuration(["scheduler", "--config-map=a"]) is None
+
+
+def test_a_configuration_loses_its_cluster_and_gains_the_default_profile(tmp_path):
+    file = tmp_path / "scheduler.yaml"
+    file.write_text(
+        "kind: KubeSchedulerConfiguration\nclientConnection: {kubeconfig: admin.conf}\nprofiles: [{schedulerName: mine}]"
+    )
+    adapted = json.loads(adapt_configuration(str(file)))
+    assert adapted["clientConnection"]["kubeconfig"] == "{kubeconfig}"
+    assert [each["schedulerName"] for each in adapted["profiles"]] == ["mine", "default-scheduler"]
+
+
+def test_a_configuration_that_cannot_be_adapted_is_invalid(tmp_path):
+    file = tmp_path / "other.yaml"
+    file.write_text("kind: Pod")
+    with pytest.raises(InvalidInput, match="expected one KubeSchedulerConfiguration"):
+        adapt_configuration(str(file))
+
+
+def test_each_fault_has_conditions():
+    assert set(OF_FAULTS) == set(FaultKind.__args__)
+
+
+def test_a_hazard_is_expected_only_under_its_conditions():
+    hazard = Hazard(frozenset({"former-leader"}), "")
+    assert hazard.is_expected([Fault("down", 1), Fault("pause", 1)])
+    assert not hazard.is_expected([Fault("down", 1), Fault("hold", 1)])
+    assert not hazard.is_expected([])
+    assert Hazard(frozenset({"always"}), "").is_expected([])
+
+
+@pytest.mark.parametrize(
+    ("hazard", "problem"),
+    [
+        ("{when: [sometimes], effect: e}", r"plan.yaml:3: hazards.few.when: expected some of former-leader"),
+        ("{when: [], effect: e}", r"hazards.few.when: expected some of"),
+        ("{when: restart}", r"hazards.few.effect: expected a sentence"),
+        ("{when: restart, efect: e}", r"did you mean effect"),
+        ("yes", r"expected `when` and `effect`"),
+    ],
+)
+def test_a_wrong_hazard_is_invalid_at_its_line(tmp_path, hazard, problem):
+    file = tmp_path / "plan.yaml"
+    file.write_text(f"steps: [{{lose-pod: {{name: a}}}}]\nhazards:\n  few: {hazard}\n")
+    with pytest.raises(InvalidInput, match=problem):
+        read_plan(str(file))
+
+

@@ -1,0 +1,37 @@
+"""One plan of each kind on the released components, if they are on the PATH."""
+
+import json
+import shlex
+import shutil
+import subprocess
+import sys
+from xml.etree import ElementTree
+
+import pytest
+
+pytestmark = pytest.mark.long
+
+
+def conform(component, *arguments):
+    if not shutil.which(f"kube-{component}"):
+        pytest.skip(f"no kube-{component}: install kubernetes-server from conda-forge")
+    command = [sys.executable, "-m", "kubeproof", "conform", component, "--json", *arguments]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.stdout, done.stderr
+    return json.loads(done.stdout)
+
+
+@pytest.mark.parametrize(("component", "plan"), [("controller-manager", "budget"), ("scheduler", "binding")])
+def test_a_release_holds_apart_from_its_hazards(component, plan, tmp_path):
+    result = conform(component, plan, "--junit", str(tmp_path / "junit.xml"), "--report", str(tmp_path / "report.html"))
+    assert result["verdict"] == "holds", result["message"]
+    assert result["version"].startswith("v1.")
+    assert sum(row["tests"] for row in result["table"]) == result["tests"] > 20
+
+    hazard = result["hazards"][0]
+    assert hazard["id"] not in result["properties"]
+    assert hazard["id"] in ElementTree.parse(tmp_path / "junit.xml").findtext("testcase/system-out")
+    assert hazard["id"] in (tmp_path / "report.html").read_text()
+
+    replayed = conform(*shlex.split(hazard["replay"])[2:])
+    assert replayed["properties"][hazard["id"]] == "violated"
