@@ -16,7 +16,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Partly, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import AGENT
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.conformance.systems.kubernetes.rules.replicas import limits
 from kubeproof.models import availability as spec
 
 
@@ -30,8 +31,7 @@ class Availability(OfStore):
 
     @cached_property
     def _needed(self) -> int:
-        wanted = self.versions("deployments")[0]["spec"]
-        return int(wanted["replicas"] - wanted["strategy"]["rollingUpdate"]["maxUnavailable"])
+        return max(0, limits(self.versions("deployments")[0])[0])
 
     def rigid(self, _elements: Elements) -> Tuples:
         return {spec.needed: range(self._needed)}
@@ -52,7 +52,7 @@ class Availability(OfStore):
             spec.keeper: enumerate(available[:places]),
         }
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         old, old_places = self._count()
         yield from super().follow(writes, step)
         new, new_places = self._count()

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
+from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
 from kubeproof.models import ownership as spec
 
 COLLECTOR = "generic-garbage-collector"
@@ -37,12 +37,12 @@ class Ownership(OfStore):
         return {
             spec.created: self.last,
             spec.removed: [each for each, write in self.last.items() if write.new is None],
-            spec.orphaning: [each for each, write in self.last.items() if _is_orphaning(write.value)],
+            spec.orphaning: [each for each, write in self.last.items() if is_orphaning(write.value)],
             spec.owner: [(each, owner["uid"]) for each, owner in references],
             spec.controls: [(each, owner["uid"]) for each, owner in references if owner.get("controller")],
         }
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         # The first objects are not in the order of their creation. A graceful deletion is two writes of one request.
         yield from (("create", {"o": uid(write.value)}) for write in writes if write.creates)
         self._before = {uid(write.value): write.old for write in reversed(writes)}
@@ -60,14 +60,14 @@ def _referred(write: Write) -> Iterator[Proposal]:
     for each, owner in after.items():
         if each not in before:
             yield "adopt" if owner.get("controller") else "add_owner", {"o": dependent, "w": each}
-    if _is_orphaning(write.new) and not _is_orphaning(write.old):
+    if is_orphaning(write.new) and not is_orphaning(write.old):
         yield "delete_orphaning", {"w": dependent}
 
 
 def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
     """The removal of an object that the request has found as `before`: by a controller, the garbage collector, or others."""
     removed, listed = uid(write.value), owners(write.old)
-    if _is_orphaning(write.old):
+    if is_orphaning(write.old):
         yield "finish_orphaning", {"w": removed}
         return
     if write.actor not in (COLLECTOR, REPLICA_SETS):
@@ -83,7 +83,8 @@ def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
         yield "delete_controlled", arguments
 
 
-def _is_orphaning(value: Object | None) -> bool:
+def is_orphaning(value: Object | None) -> bool:
+    """Whether an object is being deleted with the policy Orphan."""
     return is_deleted(value) and "orphan" in finalizers(value)
 
 

@@ -56,8 +56,8 @@ class ReplicaSet(OfStore):
     def _present(self) -> tuple[str, ...]:
         return tuple([pod for pod, is_present in self._is_present.items() if is_present])
 
-    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
-        sent = step.sent
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        sent = step.sent if isinstance(step, Served) else None
         if not writes and sent and sent.agent.endswith(AGENT) and sent.method == "POST" and sent.url.endswith("/pods"):
             yield from lead(("create", {"p": REJECTED, "m": (*self._present(), REJECTED)}), ("reject", {"p": REJECTED}))
         yield from super().follow(writes, step)

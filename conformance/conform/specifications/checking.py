@@ -1,0 +1,126 @@
+"""Checks the writes of one test against each specification that is about a replaced controller."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.specifications.cluster import CLUSTER
+from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle
+from kubeproof.conformance.conform.specifications.views import Views
+from kubeproof.conformance.conform.specifications.workloads import WORKLOADS
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
+from kubeproof.conformance.refinement.judge import Judge, NotAllowed, World
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER, find_flag_names
+
+ORACLES = (*WORKLOADS, *CLUSTER)
+UNKNOWN = "an unknown controller"
+
+
+class Refinement(NamedTuple):
+    """The verdicts on specifications, by their names.
+
+    A `checked` one has explained a write by an action. A `violated` one has the step and the sentence of the first write that
+    it forbids. An `unchecked` one has the reason for which it could not decide about a write.
+    """
+
+    checked: frozenset[str]
+    violated: Mapping[str, tuple[int, str]]
+    unchecked: Mapping[str, str]
+
+
+def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite], replaces: Sequence[str]) -> Refinement:
+    """Check the writes of the component that `replaces` some controllers or the scheduler, from the objects of the setup on."""
+    accounts = {ACCOUNTS[flag_name] for name in replaces for flag_name in find_flag_names(name)}
+    accounts |= {SCHEDULER}.intersection(replaces)
+    actors = [_identify_actor(write, accounts) for write in writes]
+    views = Views(setup, writes, actors)
+    checked: set[str] = set()
+    violated: dict[str, tuple[int, str]] = {}
+    unchecked: dict[str, str] = {}
+    for oracle in ORACLES:
+        if accounts.isdisjoint(oracle.controllers):
+            continue
+        for index, decision in _Checker(oracle, views).decide_all():
+            if not decision.rejection:
+                checked.add(oracle.name)
+                continue
+            write = views.writes[index]
+            deed = sentences.sentence(write.actor, [sentences.of_change(write.old, write.new)])
+            if decision.caveat:
+                unchecked.setdefault(oracle.name, f"{deed}, which the specification cannot decide: {decision.caveat}")
+            else:
+                violated[oracle.name] = writes[index].step, f"{deed}, but {decision.rejection}"
+                break
+    return Refinement(frozenset(checked | violated.keys()), violated, unchecked)
+
+
+def _identify_actor(write: RecordedWrite, accounts: Collection[str]) -> str:
+    """Return the replaced controller that has sent a write, or "" for all others. A fork may send user agents of its own."""
+    if not write.replica:
+        return ""
+    if len(accounts) == 1:
+        return next(iter(accounts))
+    return write.controller if write.controller.endswith("-controller") or write.controller in accounts else UNKNOWN
+
+
+class _Decision(NamedTuple):
+    """Why a specification rejects a write, or "" if an action explains it."""
+
+    rejection: str = ""
+    caveat: str = ""
+
+
+class _Checker:
+    """Checks the writes of one test against one specification."""
+
+    def __init__(self, oracle: Oracle, views: Views) -> None:
+        self._oracle = oracle
+        self._views = views
+        self._judge = Judge(oracle.abstraction.specification, World({}, {}, {}))
+
+    def decide_all(self) -> Iterator[tuple[int, _Decision]]:
+        """Yield the index and the decision for each write of the oracle's controllers that is no stutter."""
+        for index, write in enumerate(self._views.writes):
+            if write.actor != UNKNOWN and write.actor not in self._oracle.controllers:
+                continue
+            decision = self._decide(self._views.get_present(index), write)
+            if decision and decision.rejection:
+                decision = self._reconsider(index, decision)
+            if decision:
+                yield index, decision
+
+    def _reconsider(self, index: int, rejected: _Decision) -> _Decision:
+        """Return the decision about a write that the present state does not justify."""
+        write = self._views.writes[index]
+        caveat = rejected.caveat
+        for objects in self._views.list_stale(index, self._oracle.cached):
+            if (excerpt := self._oracle.select(objects, write)) is None:
+                continue
+            decision = self._explain(excerpt, objects) or _Decision()
+            if not decision.rejection:
+                return decision
+            caveat = caveat or decision.caveat
+        if write.actor == UNKNOWN:
+            caveat = "the user agent of the request names no controller"
+        return rejected._replace(caveat=caveat)
+
+    def _decide(self, objects: Objects, write: Write) -> _Decision | None:
+        excerpt = self._oracle.select(objects, write)
+        return self._explain(excerpt, objects) if excerpt else None
+
+    def _explain(self, excerpt: Excerpt, objects: Objects) -> _Decision | None:
+        """Return None for a stutter."""
+        step = Step("write", excerpt.write, objects)
+        abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
+        abstraction.resume(excerpt.past, step)
+        try:
+            actions = self._judge.judge(abstraction.localize(abstraction.take([excerpt.write], step)))
+        except NotAllowed as error:
+            return _Decision(str(error), excerpt.caveat)
+        return _Decision() if actions else None

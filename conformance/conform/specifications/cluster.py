@@ -1,0 +1,120 @@
+"""The excerpts for the specifications of budgets, owners, volumes and nodes."""
+
+from __future__ import annotations
+
+import json
+
+from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle, create_all, create_removed
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    finalizers,
+    has_ended,
+    is_deleted,
+    node_of,
+    owners,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.refinement.ownership import COLLECTOR, Ownership, is_orphaning
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.conditional_binding import ConditionalBinding
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, Disruption
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.filters import Filters
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import has_whole_processors
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.volume_binding import VolumeBinding
+from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, claimant
+from kubeproof.impl.apiserver.messages import Request
+
+ANY_KIND = "objects"
+"""The kind of owners and dependents, which the specification does not tell apart."""
+
+
+# ---- disruption budgets
+
+
+def _select_budget(objects: Objects, write: Write) -> Excerpt | None:
+    """The controller counts all pods anew for each status, so each must justify all that it allows, not only an increase."""
+    if write.kind != BUDGETS or write.new is None:
+        return None
+    needed = at(write.new, "spec", "minAvailable")
+    if not isinstance(needed, int):
+        # It depends on the sizes of the workloads, and a rule checks that the controller has it right.
+        needed = at(write.new, "status", "desiredHealthy") or 0
+    elif at(write.new, "status", "observedGeneration") != write.new["metadata"]["generation"]:
+        return None
+    empty = write.new | {"spec": write.new["spec"] | {"minAvailable": needed}, "status": {}}
+    return Excerpt([*create_all(BUDGETS, [empty]), *create_all("pods", covered(objects, empty))], write)
+
+
+# ---- garbage collection
+
+
+def _select_family(objects: Objects, write: Write) -> Excerpt | None:
+    """Return an object with its owners and dependents. It counts as removed once its deletion begins, unless it orphans them."""
+    old = write.old
+    if old is None or (is_deleted(old) and not is_orphaning(old)):
+        return None
+    past = create_all(ANY_KIND, [old, *objects.dependents(uid(old))])
+    for reference in owners(old):
+        owner = objects.owner(old, reference)
+        if owner is None or (is_deleted(owner) and "foregroundDeletion" in finalizers(owner)):
+            past += create_removed(ANY_KIND, reference["uid"])
+        else:
+            past += create_all(ANY_KIND, [owner])
+    if is_deleted(write.new) and not is_orphaning(write.new):
+        # A record has no requests. So the deletion is that of a client which has just read the object, and must be right for it.
+        options = {"preconditions": {"resourceVersion": old["metadata"]["resourceVersion"]}}
+        write = write._replace(new=None, request=Request("DELETE", "", body=json.dumps(options).encode()))
+    return Excerpt(past, write)
+
+
+# ---- volumes
+
+
+def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
+    if write.kind not in (VOLUMES, CLAIMS) or write.old is None or write.new is None:
+        return None
+    volumes, claims = objects.all(VOLUMES), objects.all(CLAIMS)
+    present = {*map(uid, claims)}
+    if claimant(write.new) != claimant(write.old) and claimant(write.new) not in {"", *present}:
+        return None  # The claim was in the binder's cache, and is removed by now. Nothing is left to compare the volume with.
+    past = [*create_all(VOLUMES, volumes), *create_all(CLAIMS, claims)]
+    for claim in sorted({*map(claimant, volumes)} - {"", *present}):
+        past += create_removed(CLAIMS, claim)
+    is_provisioned = at(write.new, "metadata", "annotations", "pv.kubernetes.io/provisioned-by")
+    has_lost = any(uid(claim) == claimant(write.new) and _names_another(claim, write.new) for claim in claims)
+    caveat = "it releases no provisioned volume whose claim has got another" if is_provisioned and has_lost else ""
+    return Excerpt(past, write, caveat)
+
+
+def _names_another(claim: Object, volume: Object) -> bool:
+    return at(claim, "spec", "volumeName") not in (None, "", volume["metadata"]["name"])
+
+
+# ---- scheduling
+
+
+def _select_placement(objects: Objects, write: Write) -> Excerpt | None:
+    if write.change != BINDS:
+        return None
+    pods = [pod for pod in objects.all("pods") if node_of(pod) and not has_ended(pod)]
+    return Excerpt(create_all("pods", pods), write)
+
+
+def _select_node(objects: Objects, write: Write) -> Excerpt | None:
+    if write.change != BINDS:
+        return None
+    pods = [pod for pod in objects.on_node("pods", node_of(write.new)) if not has_ended(pod)]
+    caveat = "" if has_whole_processors([*pods, write.value]) else "its mapping has only whole processors"
+    return Excerpt(create_all("pods", pods), write, caveat)
+
+
+CLUSTER = (
+    Oracle(Disruption, ["disruption-controller"], _select_budget, ("pods",)),
+    Oracle(Ownership, [COLLECTOR], _select_family),
+    Oracle(VolumeBinding, ["persistent-volume-binder", SCHEDULER], _select_volumes),
+    Oracle(ConditionalBinding, [SCHEDULER], _select_node, ("pods", "nodes")),
+    Oracle(Filters, [SCHEDULER], _select_placement, ("pods", "nodes", "namespaces")),
+)

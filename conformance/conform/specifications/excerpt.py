@@ -1,0 +1,51 @@
+"""The part of a cluster that one specification is about: one workload, one budget, one node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction
+
+
+class Excerpt(NamedTuple):
+    """A write, and a `past` that leads to the state before it, both with only what the specification knows of.
+
+    A `caveat` names something in it that the specification does not describe. A rejection then proves nothing.
+    """
+
+    past: Sequence[Write]
+    write: Write
+    caveat: str = ""
+
+
+class Oracle(NamedTuple):
+    """A mapping, and the controllers whose writes it explains, by their service accounts.
+
+    `select` returns the excerpt for a write to some objects, or None if the specification is not about it. The controller may
+    act on earlier versions of the `cached` kinds. It has to read all others from the API server, or write with their version.
+    """
+
+    abstraction: type[Abstraction]
+    controllers: Collection[str]
+    select: Callable[[Objects, Write], Excerpt | None]
+    cached: Collection[str] = ()
+
+    @property
+    def name(self) -> str:
+        """That of its specification."""
+        return self.abstraction.specification.name
+
+
+def create_all(kind: str, values: Iterable[Object]) -> list[Write]:
+    """Return writes that create these objects."""
+    return [Write("", kind, None, value) for value in values]
+
+
+def create_removed(kind: str, uid: str) -> list[Write]:
+    """Return the writes of an object that has come and gone, and of which only a reference is left."""
+    value = {"metadata": {"name": uid, "uid": uid}, "spec": {}}
+    return [Write("", kind, None, value), Write("", kind, value, None)]

@@ -1,0 +1,67 @@
+"""The states of the cluster on which a write may rest: the present one, and the earlier ones that informers may still have."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Store
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+
+
+class Views:
+    """The objects before each write of a test. `writes` has them with their `actors`."""
+
+    def __init__(self, setup: Mapping[Key, Object], recorded: Sequence[RecordedWrite], actors: Sequence[str]) -> None:
+        self._recorded = recorded
+        self.writes = [
+            Write(actor, _get_kind(write.key), write.old, write.new) for write, actor in zip(recorded, actors, strict=True)
+        ]
+        self._store = Store()
+        for key, value in setup.items():
+            self._store.add(0, Write("", _get_kind(key), None, value))
+        for number, write in enumerate(self.writes, 1):
+            self._store.add(number, write)
+
+    def get_present(self, index: int) -> Objects:
+        """Return what was stored before the write with an index."""
+        return Objects({}, self._store, index)
+
+    def list_stale(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
+        """Yield the states in which the informers of all these kinds lag, or of one of them."""
+        yield from self._go_back(index, kinds)
+        if len(kinds) > 1:
+            for kind in kinds:
+                yield from self._go_back(index, [kind])
+
+    def _go_back(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
+        """Undo one write after the other, as far as the replica may have missed them.
+
+        What its own controller has written stays, in whichever replica: to account for that is what specifications demand.
+        So does an eviction, which the budget lists until the controller has observed it.
+        """
+        actor = self.writes[index].actor
+        known = {self._recorded[index].key}
+        changes: defaultdict[str, dict[tuple[str, str], Object | None]] = defaultdict(dict)
+        for earlier in reversed(range(self._recorded[index].observed, index)):
+            recorded, write = self._recorded[earlier], self.writes[earlier]
+            if recorded.verb == "evict" or (write.actor == actor and not _reports_earlier_spec(write)):
+                known.add(recorded.key)
+            elif write.kind in kinds and recorded.key not in known:
+                changes[write.kind][recorded.key.namespace, recorded.key.name] = write.old
+                yield Objects({kind: dict(values) for kind, values in changes.items()}, self._store, index)
+
+
+def _get_kind(key: Key) -> str:
+    """Return the plural of a built-in kind. A custom one keeps its group, since it may have the same plural."""
+    plural, _, group = key.resource.partition(".")
+    return plural if "." not in group or group.endswith(".k8s.io") else key.resource
+
+
+def _reports_earlier_spec(write: Write) -> bool:
+    """After a conflict the ReplicaSet controller reads the object, and writes the status that it has computed from its cache."""
+    observed = at(write.new, "status", "observedGeneration")
+    is_status = write.old is not None and at(write.old, "spec") == at(write.new, "spec")
+    return is_status and observed is not None and observed != at(write.new, "metadata", "generation")

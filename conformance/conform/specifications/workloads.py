@@ -1,0 +1,192 @@
+"""The excerpts for the specifications of workloads. Each has one workload, so a plan may have any number of them."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle, create_all
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    controller,
+    finalizers,
+    has_ended,
+    is_active,
+    is_deleted,
+    is_healthy,
+    items,
+    labels,
+    name,
+    namespace,
+    template_of,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement.availability import Availability
+from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
+from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSet
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
+from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import StatefulSet
+from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
+from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+
+DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
+
+
+def _find_workload(objects: Objects, kind: str, dependent: Object) -> Object | None:
+    """Return the workload that controls an object. No specification says what becomes of the objects of a deleted one."""
+    workload = objects.with_uid(kind, controller(dependent))
+    return None if is_deleted(workload) else workload
+
+
+def _set_phase(pod: Object, phase: str) -> Object:
+    return pod | {"status": {"phase": phase}}
+
+
+# ---- ReplicaSets
+
+
+def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
+    """Only active pods count, so the start of a deletion is a removal. Any number of orphans may be adopted."""
+    replica_set = _find_workload(objects, "replicasets", write.value)
+    if write.kind != "pods" or replica_set is None:
+        return None
+    if write.deletes and write.old and is_active(write.old):
+        write = write._replace(new=None)
+    elif not write.creates:
+        return None
+    pods = filter(is_active, objects.controlled("pods", uid(replica_set)))
+    return Excerpt([*create_all("replicasets", [replica_set]), *create_all("pods", pods)], write)
+
+
+# ---- Deployments
+
+
+def _select_sizes(objects: Objects, write: Write) -> Excerpt | None:
+    """Return a Deployment and its ReplicaSets, in this order, if the size of one changes."""
+    deployment = _find_workload(objects, "deployments", write.value)
+    if write.kind != "replicasets" or deployment is None or size(write.old) == size(write.new):
+        return None
+    replica_sets = objects.controlled("replicasets", uid(deployment))
+    return Excerpt([*create_all("deployments", [deployment]), *create_all("replicasets", replica_sets)], write)
+
+
+def _select_surge(objects: Objects, write: Write) -> Excerpt | None:
+    """A reduction is always allowed. After the limit was lowered, the places that it gives up do not exist any more."""
+    return _select_sizes(objects, write) if size(write.new) > size(write.old) else None
+
+
+def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
+    """A change of `replicas` is spread over the ReplicaSets by their sizes, whichever pods are available (sync.go, scale)."""
+    sizes = _select_sizes(objects, write)
+    if sizes is None or size(write.new) > size(write.old) or _is_scaling(write):
+        return None
+    deployment = sizes.past[0].value
+    if _get_strategy(deployment) != "RollingUpdate":
+        return None
+    pods = filter(is_healthy, _list_pods(objects, deployment))
+    caveat = "it has no minReadySeconds" if deployment["spec"].get("minReadySeconds") else ""
+    return Excerpt([*sizes.past, *create_all("pods", pods)], write, caveat)
+
+
+def _select_recreation(objects: Objects, write: Write) -> Excerpt | None:
+    """Only the strategy Recreate waits for the pods of reduced ReplicaSets, as models/rolling_update.py does."""
+    sizes = _select_surge(objects, write)
+    if sizes is None or _is_scaling(write):
+        return None
+    deployment = sizes.past[0].value
+    if _get_strategy(deployment) != "Recreate":
+        return None
+    pods = [pod for pod in _list_pods(objects, deployment) if not has_ended(pod)]
+    return Excerpt([*sizes.past, *create_all("pods", pods)], write)
+
+
+def _is_scaling(write: Write) -> bool:
+    """Whether a ReplicaSet with pods follows a change of `replicas` (sync.go, isScalingEvent)."""
+    before, after = (at(value, "metadata", "annotations", DESIRED_REPLICAS) for value in (write.old, write.new))
+    return size(write.old) > 0 and before != after
+
+
+def _get_strategy(deployment: Object) -> str:
+    """A paused Deployment only scales, whatever its strategy is."""
+    return "" if deployment["spec"].get("paused") else deployment["spec"]["strategy"]["type"]
+
+
+def _list_pods(objects: Objects, deployment: Object) -> list[Object]:
+    replica_sets = objects.controlled("replicasets", uid(deployment))
+    return [pod for replica_set in replica_sets for pod in objects.controlled("pods", uid(replica_set))]
+
+
+# ---- StatefulSets
+
+
+def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
+    """In the specification, failure is the only reason to delete a pod. So one that is surplus or outdated counts as failed."""
+    stateful_set = _find_workload(objects, "statefulsets", write.value)
+    if write.kind != "pods" or stateful_set is None or write.old is None or not write.deletes:
+        return None
+    pod = write.old
+    if has_ended(pod) or not _is_wanted(pod, stateful_set, objects):
+        pod = _set_phase(pod, "Failed")
+    return Excerpt(create_all("pods", [pod]), write._replace(old=pod, new=None))
+
+
+def _is_wanted(pod: Object, stateful_set: Object, objects: Objects) -> bool:
+    """Whether a pod has one of the ordinals, and needs no update."""
+    spec = stateful_set["spec"]
+    suffix = name(pod).rpartition("-")[2]
+    position = int(suffix) - (at(spec, "ordinals", "start") or 0) if suffix.isdecimal() else -1
+    if position not in range(size(stateful_set)):
+        return False
+    if at(spec, "updateStrategy", "type") == "OnDelete":
+        return True
+    if position < (at(spec, "updateStrategy", "rollingUpdate", "partition") or 0):
+        return True
+    revision = objects.get("controllerrevisions", labels(pod).get("controller-revision-hash", ""), namespace(pod))
+    return revision is not None and template_of(revision["data"]) == template_of(stateful_set)
+
+
+# ---- Jobs
+
+
+def _select_job(objects: Objects, write: Write) -> Excerpt | None:
+    """A pod that has ended and lost its finalizer is left to the Job's counts, unless the Job lists it."""
+    job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
+    if write.kind not in ("jobs", "pods") or job is None or is_deleted(job):
+        return None
+    listed = {*_list_successes(job), *_list_successes(write.value)}
+    pods = [_fail_if_deleted(pod, listed) for pod in objects.controlled("pods", uid(job))]
+    pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
+    if write.kind == "pods" and write.old:
+        if uid(write.old) not in map(uid, pods):
+            return None
+        write = write._replace(new=write.new and _fail_if_deleted(write.new, listed))
+    spec = job["spec"]
+    if not spec.get("completions"):
+        return None  # A work queue has no tasks to count.
+    caveat = ""
+    if spec.get("completionMode") == "Indexed":
+        caveat = "it has no indexes"
+    elif not write.creates and (spec.get("suspend") or sum(map(is_active, pods)) > spec["parallelism"]):
+        # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
+        caveat = "it deletes no pods, as a suspension or a lower parallelism does"
+    return Excerpt([*create_all("pods", pods), *create_all("jobs", [job])], write, caveat)
+
+
+def _list_successes(job: Object) -> list[str]:
+    return items(job, "status", "uncountedTerminatedPods", "succeeded")
+
+
+def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
+    """A deleted pod may succeed while it terminates. That counts only if the controller has not taken it as failed before."""
+    return _set_phase(pod, "Failed") if is_deleted(pod) and uid(pod) not in listed else pod
+
+
+OF_DEPLOYMENTS = ("deployments", "replicasets", "pods")
+WORKLOADS = (
+    Oracle(ReplicaSet, ["replicaset-controller"], _select_replica_set, ("replicasets", "pods")),
+    Oracle(Surge, ["deployment-controller"], _select_surge, OF_DEPLOYMENTS),
+    Oracle(Availability, ["deployment-controller"], _select_availability, OF_DEPLOYMENTS),
+    Oracle(RollingUpdate, ["deployment-controller"], _select_recreation, OF_DEPLOYMENTS),
+    Oracle(StatefulSet, ["statefulset-controller"], _select_stateful_pod, ("statefulsets",)),
+    Oracle(Job, ["job-controller"], _select_job, ("jobs", "pods")),
+)
