@@ -1,0 +1,119 @@
+"""How the writes of a real component differ from those of the reference, in the same plan and under the same faults.
+
+Only what is written counts, not in which order or in which step: controllers work concurrently, and some wait for timers.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
+from kubeproof.conformance.operators.observation import Observer, subject_of
+from kubeproof.conformance.operators.states import Fields, RandomNames, shown
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, node_of
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+
+OF_STATUS = "status: "
+"""Starts each sentence that is only about a status."""
+IGNORED = re.compile(r"\.message$|Time$|terminatingReplicas|nominatedNodeName|^metadata\.deletion")
+"""Messages are for people, and times follow from the clock. Of the releases, only 1.35 and later write terminatingReplicas, and
+nominate a node for a pod that waits for its volumes."""
+
+
+class _Act(NamedTuple):
+    """A write other than that of a status: what is done to which object, and for an update to which field."""
+
+    verb: str
+    target: str
+
+
+class _Writes(NamedTuple):
+    """The acts of a component, and the status that it has left in each object."""
+
+    acts: Counter[_Act]
+    statuses: Mapping[str, Fields]
+
+
+def differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
+    """Return a sentence for each difference, first those of the acts. Equal differences in other tests have equal sentences."""
+    ours, theirs = _summarize(real, setup), _summarize(reference, setup)
+    return [*_compare_acts(ours.acts, theirs.acts), *_compare_statuses(ours.statuses, theirs.statuses)]
+
+
+def _compare_acts(real: Counter[_Act], reference: Counter[_Act]) -> Iterator[str]:
+    for act in sorted(real.keys() | reference.keys()):
+        if not reference[act]:
+            yield f"only the component {act.verb} {act.target}"
+        elif not real[act]:
+            yield f"only the reference {act.verb} {act.target}"
+        elif real[act] != reference[act]:
+            how = "more" if real[act] > reference[act] else "less"
+            yield f"the component {act.verb} {act.target} {how} often than the reference"
+
+
+def _compare_statuses(real: Mapping[str, Fields], reference: Mapping[str, Fields]) -> Iterator[str]:
+    """The states in between depend on which events were batched, so only the last one is compared."""
+    for target in sorted(real.keys() & reference.keys()):
+        paths = {path for path, _ in real[target].items() ^ reference[target].items()}
+        if paths:
+            yield f"{OF_STATUS}{target} ends with another {listed(sorted(map(shown, paths)))} than in the reference"
+
+
+def _summarize(record: Record, setup: Mapping[Key, Object]) -> _Writes:
+    observer = Observer(RandomNames(), "")
+    normaliser = observer.normaliser
+    for value in setup.values():
+        if value["metadata"].get("namespace") or value["kind"] in ("Node", "PersistentVolume"):
+            normaliser.observe(value)
+    for write in record.writes:
+        observer.follow(write)
+    acts = Counter[_Act]()
+    reported: set[Key] = set()
+    for write in record.writes:
+        if not write.replica:
+            continue
+        target = _name_target(write, normaliser.name(subject_of(write)))
+        if verb := _find_verb(write):
+            acts[_Act(verb, target)] += 1
+        elif write.old and write.new:
+            if write.old.get("status") != write.new.get("status"):
+                reported.add(write.key)
+            old, new = (_filter(normaliser.fields(value | {"status": None})) for value in (write.old, write.new))
+            fields = {shown(path[:3] if "[" not in "".join(path[:3]) else path[:2]) for path, _ in old.items() ^ new.items()}
+            acts.update(_Act("changes", f"{field} of {target}") for field in fields)
+    final = {write.key: write.new for write in record.writes if write.key in reported}
+    # A pod's status is its kubelet's.
+    values = [value for value in final.values() if value and value["kind"] != "Pod"]
+    statuses = {normaliser.name(value): _filter(normaliser.fields(value | {"spec": None})) for value in values}
+    return _Writes(acts, {name: _keep_status(fields) for name, fields in statuses.items()})
+
+
+def _find_verb(write: RecordedWrite) -> str:
+    """Return "" for an update."""
+    if write.old is None:
+        return "creates"
+    if is_deleted(write.new) and not is_deleted(write.old):
+        return "deletes"
+    if write.new is None:
+        return "removes"
+    return "binds" if write.key.resource == "pods" and node_of(write.new) != node_of(write.old) else ""
+
+
+def _name_target(write: RecordedWrite, name: str) -> str:
+    """A scheduler may choose any of several pods with the same priority, to bind or to preempt, as it may choose any node."""
+    if write.controller == "kube-scheduler" and write.key.resource == "pods":
+        return f"a pod with priority {subject_of(write)['spec'].get('priority', 0)}"
+    # The name of a CronJob's Job ends with its scheduled time in minutes.
+    return re.sub(r"-\d{8}\b", "-*", name)
+
+
+def _filter(fields: Fields) -> Fields:
+    return {path: value for path, value in fields.items() if not IGNORED.search(shown(path))}
+
+
+def _keep_status(fields: Fields) -> Fields:
+    """A count of 0 may be written or omitted."""
+    return {path[1:]: value for path, value in fields.items() if path[0] == "status" and value not in (0, "{}")}
