@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from functools import partial
 
 import click
@@ -18,18 +19,35 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 @click.argument("runs", metavar="RUN...", nargs=-1, required=True)
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model, if the Run was made with one.")
+@click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
 @engine_options
-def replay(runs: tuple[str, ...], node: str | None, model: str | None, report: Report) -> int:
+def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, report: Report) -> int:
     """Reproduce a recorded Run, and compare it.
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
     or - for standard input. The verdict is about the reproduction: a counterexample that occurs again holds.
 
+    With --real the verdict is about Kubernetes: violated if the counterexample is confirmed, holds if it is
+    refuted, and unknown if a component has not done a step in time.
+
     \b
     Example:
       kubeproof replay *.ndjson
+      kubeproof replay failover-more_pods.ndjson --real
     """
+    if real:
+        if node or model:
+            raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")
+        return _replay_on_real_components(runs, report)
     return report.judge("replay", runs, partial(replayed, node=node, model=model), _lines)
+
+
+def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
+    from kubeproof.conformance.conform.real.replay import RealCluster
+    from kubeproof.conformance.record.interruption import ended_by_signals
+
+    with ended_by_signals(), closing(RealCluster()) as cluster:
+        return report.judge("replay", runs, cluster.replay)
 
 
 def replayed(run: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:

@@ -26,7 +26,7 @@ _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "cache_la
 
 _LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal", "commit": "entries committed"}
 _SINGULAR = {"entries committed": "entry committed"} | {
-    each: each[:-1] for each in ("states", "steps", "events", "tests", "elections")
+    each: each[:-1] for each in ("states", "steps", "events", "tests", "elections", "attempts")
 }
 
 UNCHECKED_MAX, SHOWN_MAX = 30, 5

@@ -1,0 +1,281 @@
+"""Takes the steps of a counterexample in a real cluster, once.
+
+A component observes events only before a step of its own, and each of its writes waits until the Run has it. No kubelet runs:
+the writes of kubelets and users are sent as the Run has them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from kubeproof.conformance.conform.real.component import Component
+from kubeproof.conformance.conform.real.control_plane import ControlPlane
+from kubeproof.conformance.conform.real.counterexample import RecordedStep
+from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite, get_version
+from kubeproof.conformance.conform.real.hazards import Observation
+from kubeproof.conformance.conform.real.requests import get_path
+from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
+from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes, reject
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.client.requests import NODES, PODS, REPLICA_SETS
+from kubeproof.impl.control_plane import names
+
+EXECUTABLES = {syncs.MANAGER: names.CONTROLLER_MANAGER, syncs.SCHEDULER: names.SCHEDULER}
+CONTROLLERS = {
+    "replicasets": "replicaset-controller",
+    "deployments": "deployment-controller",
+    "statefulsets": "statefulset-controller",
+    "jobs": "job-controller",
+    syncs.RELEASE: "job-controller",
+}
+"""The name in `--controllers` of each controller of a Run."""
+PROBE = "probe"
+
+
+def find_obstacle(steps: list[RecordedStep]) -> str | None:
+    """Return why these steps cannot be taken in a real cluster, if that is so."""
+    for step in steps:
+        for request in step.writes:
+            if get_lease(request.sender) == syncs.MANAGER and request.controller not in CONTROLLERS:
+                return f"--real cannot replay the {request.controller} controller"
+        if any(cache.holder == REPLICA for cache in step.data.stale):
+            return "--real cannot replay an API server that lags"
+    return None
+
+
+def get_lease(process: str) -> str | None:
+    """Return the Lease for which a process of the Run is a candidate. Users and kubelets have none."""
+    lease = process.rpartition("-")[0]
+    return lease if lease in EXECUTABLES else None
+
+
+def _get_account(request: Request) -> str:
+    return syncs.SCHEDULER if get_lease(request.sender) == syncs.SCHEDULER else names.ACCOUNTS[CONTROLLERS[request.controller]]
+
+
+def _identify(request: Request) -> tuple[str, str, str]:
+    return request.sender, request.controller, request.path
+
+
+class Attempt:
+    """One replay. Its methods raise Refuted, Inconclusive and LimitReached."""
+
+    def __init__(self, plane: ControlPlane, steps: list[RecordedStep], limits: Limits) -> None:
+        self._plane = plane
+        self._client = plane.client
+        self._steps = steps
+        self._limits = limits
+        self._writes = Writes(plane.client, limits)
+        self._observed = Observation(changes=self._writes.changes, find_active_leaders=self._find_active_leaders)
+        self._components: dict[str, Component] = {}
+        self._leaders: dict[str, str] = {}
+        self._in_flight: list[tuple[Request, HeldWrite]] = []
+        self._syncing: set[tuple[str, str]] = set()
+        """The processes and controllers that have begun a sync in the current step."""
+        self._has_backup = False
+
+    def close(self) -> None:
+        """End all components."""
+        while self._components:
+            self._components.popitem()[1].kill()
+
+    def run(self) -> Observation:
+        """Take all steps, and return what has happened."""
+        self._client.clear()
+        self._writes.create_objects(self._steps[0].data.objects)
+        for lease in dict.fromkeys(self._list_leases()):
+            self._writes.settle(self._start(f"{lease}-0"))
+        for number, step in enumerate(self._steps, 1):
+            try:
+                self._take(step, self._steps[number:])
+            except (Refuted, Inconclusive) as problem:
+                raise type(problem)(f"step {number}: {problem}") from None
+        self._observed.objects = self._client.list_objects()
+        return self._observed
+
+    def _list_leases(self) -> Iterator[str]:
+        """Yield the Leases whose holders take part. Other components would only cost time."""
+        for step in self._steps:
+            processes = [request.sender for request in step.writes]
+            if step.data.takeover:
+                processes.append(step.data.takeover.old)
+            yield from filter(None, map(get_lease, processes))
+
+    def _start(self, process: str) -> Component:
+        lease = get_lease(process)
+        if lease is None:
+            raise Refuted(f"{process} is no candidate for a Lease")
+        writes = [request for step in self._steps for request in step.writes]
+        # The ReplicaSet controller is needed to find active leaders.
+        controllers = {
+            CONTROLLERS[name] for name in ("replicasets", *(each.controller for each in writes)) if name in CONTROLLERS
+        }
+        stale = [cache for step in self._steps for cache in step.data.stale if cache.holder == process]
+        self._kill(process)
+        component = self._components[process] = Component(self._plane, EXECUTABLES[lease], controllers, self._limits)
+        self._leaders[lease] = process
+        component.wait_until_active({cache.collection for cache in stale if CONTROLLERS.get(cache.controller) in controllers})
+        return component
+
+    def _kill(self, process: str) -> None:
+        if process in self._components:
+            self._components.pop(process).kill()
+
+    def _get_component(self, process: str) -> Component:
+        if process not in self._components:
+            raise Refuted(f"{process} does not run")
+        return self._components[process]
+
+    def _take(self, step: RecordedStep, later: list[RecordedStep]) -> None:
+        self._syncing.clear()
+        self._freeze(step.data)
+        if step.action == faults.RESTORE:
+            self._restore()
+        for request in step.writes:
+            self._write(request, is_delayed=step.action == ARRIVE)
+        self._hold_in_flight(step, later)
+        if step.action == faults.REPLACE:
+            self._replace_server()
+        if step.data.takeover:
+            self._take_over(step.data.takeover)
+        self._thaw(step.data)
+        self._update_containers(step.data.containers)
+
+    def _freeze(self, step: Step) -> None:
+        """Keep the writes of this step and of later ones from those who are stale after it."""
+        for cache in step.stale:
+            if cache.holder == BACKUP and not self._has_backup:
+                self._plane.back_up()
+                self._has_backup = True
+            elif cache.holder in self._components:
+                revision = get_version(self._client.require("GET", NODES.everywhere))
+                self._components[cache.holder].frozen.setdefault(cache.collection, revision)
+
+    def _thaw(self, step: Step) -> None:
+        stale = {(cache.holder, cache.collection) for cache in step.stale}
+        self._has_backup = (BACKUP, "") in stale
+        for process, component in self._components.items():
+            component.frozen = {name: revision for name, revision in component.frozen.items() if (process, name) in stale}
+
+    def _write(self, request: Request, *, is_delayed: bool) -> None:
+        held = next((each for each in self._in_flight if is_delayed and _identify(each[0]) == _identify(request)), None)
+        if held is not None:
+            self._in_flight.remove(held)
+            self._writes.deliver(request, held[1])
+            self._syncing.add((request.sender, request.controller))
+        elif get_lease(request.sender) is None:
+            if request.changed or request.code is not None:
+                self._writes.send(request)
+        elif request.changed or request.code is not None:
+            self._writes.deliver(request, self._wait_for_write(request))
+        else:
+            write = self._wait_for_write(request)
+            write.responses.put(NO_RESPONSE)
+            self._in_flight.append((request, write))
+
+    def _wait_for_write(self, request: Request) -> HeldWrite:
+        component = self._get_component(request.sender)
+        account = _get_account(request)
+        if (request.sender, request.controller) not in self._syncing:
+            self._syncing.add((request.sender, request.controller))
+            component.catch_up()
+            # A sync of the Run begins with its step, so what the controller has decided on an earlier cache does not count.
+            for write in component.gate.waiting.copy():
+                if write.account == account and write.events < component.gate.events:
+                    reject(component, write)
+        return self._writes.wait_for_write(component, account, request)
+
+    def _hold_in_flight(self, step: RecordedStep, later: list[RecordedStep]) -> None:
+        """Keep the first delayed write of each sync. Its sender waits for the response before it sends the next one."""
+        delayed = {_identify(request) for request in step.data.in_flight}
+        self._in_flight = [each for each in self._in_flight if _identify(each[0]) in delayed]
+        arrivals = [request for each in later if each.action == ARRIVE for request in each.writes]
+        for arrival in arrivals:
+            is_waiting = any(_identify(request)[:2] == _identify(arrival)[:2] for request, _ in self._in_flight)
+            if _identify(arrival) in delayed and not is_waiting and arrival.sender in self._components:
+                self._in_flight.append((arrival, self._wait_for_write(arrival)))
+
+    def _take_over(self, takeover: Takeover) -> None:
+        if takeover.cause == faults.PAUSE:
+            self._get_component(takeover.old).pause()
+        else:
+            self._kill(takeover.old)
+        self._start(takeover.new)
+
+    def _replace_server(self) -> None:
+        self._require_writes()
+        self._plane.stop_server()
+        self._probe("without an API server")
+        self._plane.start_server(self._limits)
+
+    def _restore(self) -> None:
+        self._require_writes()
+        if not self._has_backup:
+            self._plane.back_up()
+        before = {get_path(value): value for value in self._client.list_objects()}
+        self._plane.lose_quorum()
+        self._probe(f"while {sum(each.runs for each in self._plane.members)} of {len(self._plane.members)} members of etcd ran")
+        self.close()
+        self._plane.restore(self._limits)
+        after = {get_path(value): value for value in self._client.list_objects()}
+        self._observed.lost += [value for path, value in (after | before).items() if before.get(path) != after.get(path)]
+        needed = {get_lease(request.sender) for step in self._steps for request in step.writes}
+        for lease, process in self._leaders.copy().items():
+            if lease in needed:
+                self._start(process)
+
+    def _require_writes(self) -> None:
+        """Make sure that it is the fault that makes a write fail, and not a busy machine."""
+        wait_for(self._client.accepts_writes, "a write to succeed before the fault", self._limits)
+
+    def _probe(self, when: str) -> None:
+        if not self._client.accepts_writes():
+            self._observed.outages.append(when)
+
+    def _update_containers(self, containers: list[Containers]) -> None:
+        """Note what runs. A kubelet starts containers only for a pod that the API server has on its node."""
+        real = [Containers(*self._writes.names.to_real([each.pod, each.uid, each.node])) for each in containers]
+        for started in real:
+            if started in self._observed.containers:
+                continue
+            pod = self._client.find(PODS.path(DEFAULT, started.pod))
+            versions = [*filter(None, [pod]), *self._observed.list_versions("Pod")]
+            if not any((fields.uid(each), fields.node_of(each)) == (started.uid, started.node) for each in versions):
+                raise Refuted(f"pod {started.pod} was never bound to {started.node}, where its containers run")
+        self._observed.containers = real
+
+    def _find_active_leaders(self) -> list[str]:
+        """Create an object for the leaders of a kind that has several, and wait until each of them writes about it."""
+        for lease in self._leaders:
+            processes = sorted(process for process in self._components if get_lease(process) == lease)
+            if len(processes) > 1:
+                self._create_probe(lease)
+                for process in processes:
+                    wait_for(partial(self._acts_on_probe, process), f"{process} to act", self._limits, PATIENCE_S)
+                return processes
+        return []
+
+    def _create_probe(self, lease: str) -> None:
+        pod = {"metadata": {"name": PROBE, "labels": {PROBE: ""}}, "spec": {"containers": [{"name": PROBE, "image": PROBE}]}}
+        if lease == syncs.SCHEDULER:
+            self._client.require("POST", PODS.path(DEFAULT), pod)
+            return
+        spec = {"selector": {"matchLabels": {PROBE: ""}}, "template": pod}
+        self._client.require("POST", REPLICA_SETS.path(DEFAULT), {"metadata": {"name": PROBE}, "spec": spec})
+
+    def _acts_on_probe(self, process: str) -> bool:
+        component = self._components[process]
+        component.frozen.clear()
+        component.catch_up()
+        for write in component.gate.waiting.copy():
+            if PROBE.encode() in write.body:
+                return True
+            reject(component, write)
+        return False

@@ -1,0 +1,117 @@
+"""A real controller manager or scheduler behind its gate."""
+
+from __future__ import annotations
+
+import json
+import signal
+import ssl
+import time
+from collections.abc import Collection
+from functools import partial
+
+from kubeproof.conformance.conform.real.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
+from kubeproof.conformance.conform.real.control_plane import ControlPlane, Process
+from kubeproof.conformance.conform.real.gate import Gate, get_version
+from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.operators.harness.activity import probe
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.serve.credentials import write_kubeconfig
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.client.requests import LEASES
+from kubeproof.impl.control_plane.names import SCHEDULER
+
+LEASE, RENEW_DEADLINE, RETRY_PERIOD = "1h", "50m", "1s"
+"""A busy machine must not cost the leader its Lease. A takeover shortens the Lease instead."""
+QUIET_S = 0.02
+
+
+class Component:
+    """A process that becomes leader. Its informers get no event after the revision at which their collection is `frozen`."""
+
+    def __init__(self, plane: ControlPlane, executable: str, controllers: Collection[str], limits: Limits) -> None:
+        self.executable = executable
+        self.frozen: dict[str, int] = {}
+        self._plane = plane
+        self._limits = limits
+        self._lease = LEASES.path(SYSTEM_NAMESPACE, executable)
+        self._predecessor = self._find_leader()
+        if self._predecessor:
+            plane.client.require("PATCH", self._lease, {"spec": {"leaseDurationSeconds": 1}}, MERGE_PATCH)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(plane.certificate_file, plane.key_file)
+        self.gate = Gate(plane.client.pool, tls)
+        self._process = Process(plane.guard, executable, self._configure(controllers))
+
+    def _configure(self, controllers: Collection[str]) -> dict[str, object]:
+        kubeconfig = self._plane.guard.folder / f"{self.gate.server_port}.kubeconfig"
+        write_kubeconfig(kubeconfig, {"gate": self.gate.url}, self._plane.identity.certificate, self._plane.client.token)
+        if self.executable != SCHEDULER:
+            return {
+                "secure-port": 0,
+                "kubeconfig": kubeconfig,
+                "controllers": ",".join(sorted(controllers)),
+                "kube-api-content-type": JSON,
+                "leader-elect-lease-duration": LEASE,
+                "leader-elect-renew-deadline": RENEW_DEADLINE,
+                "leader-elect-retry-period": RETRY_PERIOD,
+            }
+        configuration = {
+            "apiVersion": "kubescheduler.config.k8s.io/v1",
+            "kind": "KubeSchedulerConfiguration",
+            "clientConnection": {"kubeconfig": str(kubeconfig), "contentType": JSON},
+            "leaderElection": {"leaseDuration": LEASE, "renewDeadline": RENEW_DEADLINE, "retryPeriod": RETRY_PERIOD},
+            "podMaxBackoffSeconds": 1,
+        }
+        file = kubeconfig.with_suffix(".json")
+        file.write_text(json.dumps(configuration))
+        return {"secure-port": 0, "config": file}
+
+    def _find_leader(self) -> str:
+        return str(fields.at(self._plane.client.find(self._lease), "spec", "holderIdentity") or "")
+
+    def wait_until_active(self, collections: Collection[str]) -> None:
+        """Wait until the process is leader, and watches these collections."""
+
+        def is_active() -> bool:
+            self._process.require_running()
+            informers = self.gate.informers.copy()
+            watches = bool(informers) and informers.keys() >= {*collections} and all(each.write for each in informers.values())
+            return watches and self._find_leader() not in ("", self._predecessor)
+
+        wait_for(is_active, f"{self.executable} to become leader", self._limits)
+        self.wait_until_idle()
+
+    def catch_up(self) -> None:
+        """Resume the process, and release the events so far. They go singly and in their order, so that no watches race."""
+        self._process.popen.send_signal(signal.SIGCONT)
+        for collection, informer in self.gate.informers.copy().items():
+            wait_for(partial(self._has_received_all, collection), f"the events of {informer.list_path}", self._limits)
+        self.wait_until_idle()
+        while self.gate.release_event(self.frozen):
+            self.wait_until_idle()
+
+    def _has_received_all(self, collection: str) -> bool:
+        self._process.require_running()
+        informer = self.gate.informers[collection]
+        current = self._plane.client.require("GET", informer.list_path)["items"]
+        return informer.predict_versions() == {fields.name(value): get_version(value) for value in current}
+
+    def wait_until_idle(self) -> None:
+        """Wait until the process has done what it can do without a response, an event or a timer."""
+        wait_for(self._is_idle, f"{self.executable} to become idle", self._limits)
+
+    def _is_idle(self) -> bool:
+        self._process.require_running()
+        pids = [self._process.popen.pid]
+        before = probe().progress(pids)
+        time.sleep(max(QUIET_S, probe().interval_s()))
+        return probe().are_asleep(pids) and probe().progress(pids) == before
+
+    def pause(self) -> None:
+        """Stop the process until it catches up. Its clock continues."""
+        self._process.popen.send_signal(signal.SIGSTOP)
+
+    def kill(self) -> None:
+        """End the process. The writes that its gate holds can still be delivered."""
+        self._process.kill()
+        self.gate.close()

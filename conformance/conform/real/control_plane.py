@@ -1,0 +1,172 @@
+"""The real etcd and kube-apiserver on loopback, with the faults that concern them."""
+
+from __future__ import annotations
+
+import secrets
+import shutil
+import subprocess
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
+from datetime import UTC, datetime
+
+import urllib3
+
+from kubeproof.conformance.conform.components import HOW_TO_GET
+from kubeproof.conformance.conform.real.client import API_SERVER, Client
+from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
+from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.record.etcd import server as etcd
+from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.credentials import certificate, write_certificate
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.impl.client.requests import SERVICE_ACCOUNTS
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+from kubeproof.impl.store.requests import PutRequest
+
+LOOPBACK = "127.0.0.1"
+ETCD = "etcd"
+REQUEST_S = 70
+"""The API server ends a request after a minute."""
+CONNECTIONS_MAX = 50
+ETCD_FLAGS = ("--heartbeat-interval=300", "--election-timeout=3000")
+"""A busy machine must not cause elections."""
+
+
+def require_executables() -> None:
+    """Raise InvalidInput unless all real components are on the PATH."""
+    missing = [name for name in (ETCD, API_SERVER, CONTROLLER_MANAGER, SCHEDULER) if not shutil.which(name)]
+    if missing:
+        raise InvalidInput(", ".join(missing), None, f"not on the PATH: {HOW_TO_GET}; etcd is on conda-forge, too")
+
+
+class Process:
+    """An executable from the PATH. The guard ends it even if kubeproof is killed."""
+
+    def __init__(self, guard: Guard, executable: str, flags: Mapping[str, object]) -> None:
+        self._guard = guard
+        self._executable = executable
+        self._log = guard.folder / f"{secrets.token_hex(4)}-{executable}.log"
+        command = [executable, *(f"--{name}={value}" for name, value in flags.items())]
+        with self._log.open("wb") as log, uninterrupted():
+            self.popen = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+            guard.tell(self.popen.pid)
+
+    def require_running(self) -> None:
+        """Raise Inconclusive if the process has exited."""
+        if self.popen.poll() is not None:
+            lines = self._log.read_text(errors="replace").strip().splitlines() or ["its log is empty"]
+            raise Inconclusive(f"{self._executable} has exited with code {self.popen.returncode}: {lines[-1]}")
+
+    def kill(self) -> None:
+        """End the process, even if it is paused."""
+        with uninterrupted():
+            self.popen.kill()
+            self.popen.wait()
+            self._guard.tell(-self.popen.pid)
+
+
+class ControlPlane:
+    """An API server on the `members` of etcd, and a `client` of it."""
+
+    def __init__(self, guard: Guard, store: etcd.Cluster) -> None:
+        self.guard = guard
+        self.members = store.members
+        self.identity = certificate(LOOPBACK, datetime.now(UTC))
+        self.certificate_file, self.key_file = write_certificate(self.identity, guard.folder)
+        (self._port,) = etcd.free_ports(1)
+        pool = urllib3.HTTPSConnectionPool(
+            LOOPBACK, self._port, ca_certs=str(self.certificate_file), maxsize=CONNECTIONS_MAX, retries=False, timeout=REQUEST_S
+        )
+        self.client = Client(pool, secrets.token_hex())
+        self._server: Process | None = None
+        self._backup = guard.folder / "backup"
+
+    def start_server(self, limits: Limits) -> None:
+        """Start the API server, and wait until pods can be created."""
+        for member in self.members:
+            assert member.process is not None
+            self.guard.tell(member.process.pid)
+        tokens = self.guard.folder / "tokens"
+        tokens.write_text(f"{self.client.token},admin,admin,system:masters\n")
+        flags = {
+            "etcd-servers": ",".join(f"http://{LOOPBACK}:{member.client_port}" for member in self.members),
+            "bind-address": LOOPBACK,
+            "advertise-address": LOOPBACK,
+            "secure-port": self._port,
+            "tls-cert-file": self.certificate_file,
+            "tls-private-key-file": self.key_file,
+            "token-auth-file": tokens,
+            "service-cluster-ip-range": "10.96.0.0/16",
+            "service-account-issuer": "kubeproof",
+            "service-account-key-file": self.certificate_file,
+            "service-account-signing-key-file": self.key_file,
+            "endpoint-reconciler-type": "none",
+            "enable-priority-and-fairness": "false",
+            # No node lifecycle controller runs that would remove the taint of a new node.
+            "disable-admission-plugins": "TaintNodesByCondition",
+        }
+        self._server = Process(self.guard, API_SERVER, flags)
+        wait_for(self._is_ready, f"{API_SERVER} to start", limits)
+
+    def _is_ready(self) -> bool:
+        assert self._server is not None
+        self._server.require_running()
+        with suppress(Inconclusive):
+            self.client.require("GET", "/readyz")
+            return self.client.send("POST", SERVICE_ACCOUNTS.path(DEFAULT), {"metadata": {"name": "default"}}).code in (201, 409)
+        return False
+
+    def stop_server(self) -> None:
+        """Kill the API server."""
+        if self._server is not None:
+            self._server.kill()
+            self._server = None
+
+    def back_up(self) -> None:
+        """Copy the data of the first member of etcd."""
+        member = self.members[0]
+        # A restore discards the entries that the log does not call committed, and only a later entry gets that written.
+        with member.client(REQUEST_S) as client:
+            for _ in range(2):
+                client.call(PutRequest(b"/kubeproof/backup", b""))
+        shutil.rmtree(self._backup, ignore_errors=True)
+        member.pause()
+        shutil.copytree(member.folder / member.name, self._backup, ignore=shutil.ignore_patterns("*.tmp"))
+        member.resume()
+
+    def lose_quorum(self) -> None:
+        """Kill the fewest members of etcd that leave it without a majority."""
+        for member in self.members[len(self.members) // 2 :]:
+            member.kill()
+
+    def restore(self, limits: Limits) -> None:
+        """Start a new cluster of etcd from the backup, and the API server on it."""
+        self.stop_server()
+        for member in self.members:
+            if member.runs:
+                member.kill()
+            assert member.process is not None
+            self.guard.tell(-member.process.pid)
+        member = self.members[0]
+        self.members = (member,)
+        data = member.folder / member.name
+        shutil.rmtree(data)
+        shutil.move(self._backup, data)
+        member.arguments = (*member.arguments, "--force-new-cluster")
+        member.start()
+        member.wait_until_healthy(START_S)
+        self.start_server(limits)
+
+
+@contextmanager
+def start_control_plane(members: int, limits: Limits) -> Iterator[ControlPlane]:
+    """Run a control plane whose etcd has so many members. All its processes end with the block."""
+    with ExitStack() as stack:
+        guard = stack.enter_context(closing(Guard()))
+        plane = ControlPlane(guard, stack.enter_context(etcd.running(ETCD, members, ETCD_FLAGS)))
+        stack.callback(plane.client.pool.close)
+        stack.callback(plane.stop_server)
+        plane.start_server(limits)
+        yield plane

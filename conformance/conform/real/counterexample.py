@@ -1,0 +1,96 @@
+"""Reads a Run of `explore failover`: its steps as data, and the property that they violate."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.conform.real.requests import RESOURCES, find_target
+from kubeproof.conformance.explore import plain
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import explained, read_blocks
+from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.client.requests import Object
+
+SYSTEM = "failover"
+
+
+class RecordedStep(NamedTuple):
+    """An event of the Run."""
+
+    action: str
+    sentence: str
+    data: Step
+
+    @property
+    def writes(self) -> list[Request]:
+        """The writes that have an effect or fail. A real component need not send the others."""
+        sent = [each for each in self.data.requests if find_target(each.method, each.path)]
+        return [each for each in sent if each.changed or each.code is None or each.code >= 400]
+
+
+class Counterexample(NamedTuple):
+    """The steps that violate a property, in a cluster whose etcd has so many `members`."""
+
+    violated: str
+    steps: list[RecordedStep]
+    members: int
+
+
+def read_counterexample(path: str, limits: Limits) -> Counterexample:
+    """Read a Run. The model supplies the data that Runs of earlier releases lack. Raises InvalidInput."""
+    run = RunReader[Event](path, Event, read_blocks(path, limits))
+    if run.header.system != SYSTEM:
+        raise InvalidInput(path, 1, f"system: expected {SYSTEM}, whose Runs --real can replay, got {run.header.system}")
+    try:
+        scenario, numbers = recorded.scenario_of(run.header)
+        model = scenario.model()
+        way = recorded.take(model, numbers, limits)
+    except InvalidInput as error:
+        raise InvalidInput(path, 1, str(error)) from error
+    narrated = recorded.narrated(model, way)
+    if not narrated or not narrated[0].args:
+        raise InvalidInput(path, 1, "options: expected a Run with requests; explore with a `workload`, and without `every_order`")
+    steps = []
+    for number, (line, event) in enumerate(run.numbered()):
+        args: Mapping[str, Any] = event.args or {}
+        if "requests" not in args:
+            if number >= len(way) or (event.action, event.actor) != (way[number][0].name, narrated[number].actor):
+                raise InvalidInput(path, line, "args.requests: expected the requests of a step that is not the one in `way`")
+            args = {**args, **narrated[number].args}
+        steps.append(RecordedStep(event.action, str(args.get(recorded.SENTENCE, event.action)), _read_step(path, line, args)))
+    if not steps or not steps[0].data.objects:
+        raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
+    broken = plain.broken(model, way[-1][1])
+    violated = broken.id if broken else next(iter(scenario.forbid), "")
+    # Only the loss of machines depends on the size of etcd. One member is enough for everything else.
+    loses_members = scenario.options.get("fault") == faults.MACHINE and any(step.action == faults.RESTORE for step in steps)
+    return Counterexample(violated, steps, scenario.size["masters"] if loses_members else 1)
+
+
+def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:
+    try:
+        step = msgspec.convert(args, Step)
+    except msgspec.ValidationError as error:
+        raise InvalidInput(path, line, f"args: {explained(str(error), Step)}") from error
+    for request in (*step.requests, *step.in_flight):
+        if request.method != "GET" and find_target(request.method, request.path) is None:
+            problem = f"expected a write to a workload, a pod or a node, got {request.method} {request.path}"
+            raise InvalidInput(path, line, f"args.requests: {problem}")
+    for value in _list_objects(step):
+        identity = (value.get("kind"), fields.at(value, "metadata", "name"), fields.at(value, "metadata", "uid"))
+        if not all(isinstance(each, str) for each in identity) or value["kind"] not in RESOURCES:
+            raise InvalidInput(path, line, f"args: expected objects with a name, a uid and a kind of {', '.join(RESOURCES)}")
+    return step
+
+
+def _list_objects(step: Step) -> Iterator[Object]:
+    yield from step.objects
+    yield from (request.object for request in step.requests if request.object is not None)

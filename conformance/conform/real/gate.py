@@ -1,0 +1,238 @@
+"""A proxy between one component and the API server, which holds its writes and its watch events until they are released.
+
+Reads, Leases and Events pass, and so does the initial state of each informer.
+"""
+
+from __future__ import annotations
+
+import json
+import ssl
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from queue import SimpleQueue
+from threading import Lock, Thread
+from typing import Any
+from urllib.parse import parse_qsl, urlencode
+
+from urllib3 import BaseHTTPResponse, HTTPConnectionPool, Timeout
+from urllib3.exceptions import HTTPError
+
+from kubeproof.conformance.conform.real.client import JSON
+from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real.requests import RESOURCES, Target, find_target
+from kubeproof.conformance.record.kubernetes.client import lines_of
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.client.requests import Object
+
+FORWARDED_HEADERS = ("Authorization", "Accept", "Content-Type", "User-Agent")
+INFORMED = {resource.everywhere: resource.plural for resource in RESOURCES.values()}
+INITIAL_EVENTS_END = "k8s.io/initial-events-end"
+SHUTDOWN_POLL_S = 0.05
+
+
+def make_failure(code: int, reason: str) -> Response:
+    """Return an error without Retry-After, which client-go passes on to its caller."""
+    status = {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "message": reason, "code": code}
+    return Response(code, status)
+
+
+REJECTED, NO_RESPONSE = make_failure(500, "InternalError"), make_failure(504, "Timeout")
+
+
+@dataclass(eq=False)
+class HeldWrite:
+    """A write that waits for its response. `account` ends the user agent, and names the controller.
+
+    When it arrived, the component had got so many `events`, and its informer had the target as `cached`.
+    """
+
+    method: str
+    path: str
+    content_type: str
+    body: bytes
+    target: Target
+    account: str
+    events: int
+    cached: Object | None
+    responses: SimpleQueue[Response] = field(default_factory=SimpleQueue)
+
+
+@dataclass(eq=False)
+class Informer:
+    """What an informer has `cached`, by name, and the events that are `pending` for it. It can `write` once it watches."""
+
+    list_path: str
+    cached: dict[str, Object] = field(default_factory=dict)
+    pending: deque[Object] = field(default_factory=deque)
+    write: Callable[[bytes], None] | None = None
+
+    def predict_versions(self) -> dict[str, int]:
+        """Return the version of each object that it will have after the pending events."""
+        objects = dict(self.cached)
+        for event in self.pending.copy():
+            _apply(event, objects)
+        return {name: get_version(value) for name, value in objects.items()}
+
+
+def get_version(value: Object) -> int:
+    """Return the revision of etcd at which an object or a list was written or read."""
+    return int(fields.at(value, "metadata", "resourceVersion") or 0)
+
+
+def _apply(event: Object, objects: dict[str, Object]) -> None:
+    if event["type"] in ("ADDED", "MODIFIED"):
+        objects[fields.name(event["object"])] = event["object"]
+    elif event["type"] == "DELETED":
+        objects.pop(fields.name(event["object"]), None)
+
+
+class Gate(ThreadingHTTPServer):
+    """The `waiting` writes of a component, and its `informers` by collection. `events` counts those that it has got."""
+
+    daemon_threads = True
+    request_queue_size = 200
+
+    def __init__(self, upstream: HTTPConnectionPool, tls: ssl.SSLContext) -> None:
+        super().__init__((LOOPBACK, 0), _Handler)
+        self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        self.url = f"https://{LOOPBACK}:{self.server_port}"
+        self.upstream = upstream
+        self.waiting: list[HeldWrite] = []
+        self.informers: dict[str, Informer] = {}
+        self.events = 0
+        self.writes: list[HeldWrite] = []
+        """All writes so far, each of which has a thread that may wait for a response."""
+        self.streams: set[BaseHTTPResponse] = set()
+        self.lock = Lock()
+        Thread(target=self.serve_forever, args=(SHUTDOWN_POLL_S,), daemon=True).start()
+
+    def release_event(self, frozen: dict[str, int]) -> bool:
+        """Release the oldest event, if there is one. A `frozen` collection gets none after its revision."""
+        with self.lock:
+            ready = []
+            for collection, informer in self.informers.copy().items():
+                if informer.pending:
+                    version = get_version(informer.pending[0]["object"])
+                    if version <= frozen.get(collection, version):
+                        ready.append((version, collection))
+            if not ready:
+                return False
+            informer = self.informers[min(ready)[1]]
+            event = informer.pending.popleft()
+            _apply(event, informer.cached)
+            self.events += event["type"] != "BOOKMARK"
+            assert informer.write is not None
+            with suppress(OSError):  # The component has closed the watch, and is going to open another one.
+                informer.write(json.dumps(event).encode() + b"\n")
+        return True
+
+    def close(self) -> None:
+        """Stop listening, and end the threads of all requests."""
+        self.shutdown()
+        self.server_close()
+        for write in self.writes:
+            write.responses.put(REJECTED)
+        for stream in self.streams.copy():
+            with suppress(OSError, ValueError, RuntimeError):  # It has just ended.
+                stream.shutdown()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: Gate
+
+    def handle(self) -> None:
+        with suppress(OSError, HTTPError):  # Both sides of the gate may be killed at any time.
+            super().handle()
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+    def _serve(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if target := find_target(self.command, self.path):
+            self._hold(target, body)
+            return
+        path, _, query_text = self.path.partition("?")
+        query = dict(parse_qsl(query_text))
+        is_watch = query.get("watch") == "true"
+        headers = {name: self.headers[name] for name in FORWARDED_HEADERS if name in self.headers}
+        response = self.server.upstream.urlopen(
+            self.command, self.path, body or None, headers, redirect=False, preload_content=False, timeout=Timeout(read=None)
+        )
+        self.server.streams.add(response)
+        try:
+            self._start_response(response.status, response.headers.get("Content-Type", JSON))
+            if response.status != 200 or path not in INFORMED:
+                while chunk := response.read1(1 << 16):
+                    self._write(chunk)
+            elif is_watch:
+                self._watch(path, query, lines_of(response))
+            else:
+                self._list(path, query, response.read())
+            self._write(b"")
+        finally:
+            self.server.streams.discard(response)
+            response.close()
+            response.release_conn()
+
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _serve  # noqa: N815 - http.server looks for these names
+
+    def _hold(self, target: Target, body: bytes) -> None:
+        gate = self.server
+        informer = gate.informers.get(target.resource.plural)
+        cached = informer.cached.get(target.name) if informer else None
+        account = self.headers.get("User-Agent", "").rpartition("/")[2]
+        content_type = self.headers.get("Content-Type", JSON)
+        write = HeldWrite(self.command, self.path, content_type, body, target, account, gate.events, cached)
+        gate.writes.append(write)
+        gate.waiting.append(write)
+        response = write.responses.get()
+        self._start_response(response.code, JSON)
+        self._write(json.dumps(response.body).encode())
+        self._write(b"")
+
+    def _add_informer(self, path: str, query: dict[str, str]) -> Informer:
+        selectors = {name: value for name, value in query.items() if name.endswith("Selector")}
+        informer = self.server.informers[INFORMED[path]] = Informer(f"{path}?{urlencode(selectors)}")
+        return informer
+
+    def _list(self, path: str, query: dict[str, str], body: bytes) -> None:
+        self._add_informer(path, query).cached = {fields.name(value): value for value in json.loads(body)["items"]}
+        self._write(body)
+
+    def _watch(self, path: str, query: dict[str, str], lines: Iterator[bytes]) -> None:
+        if query.get("sendInitialEvents") == "true":
+            informer = self._add_informer(path, query)
+            for line in lines:
+                event = json.loads(line)
+                _apply(event, informer.cached)
+                self._write(line + b"\n")
+                if event["type"] == "ERROR" or fields.at(event, "object", "metadata", "annotations", INITIAL_EVENTS_END):
+                    break
+        else:
+            informer = self.server.informers[INFORMED[path]]
+        informer.write = self._write
+        try:
+            for line in lines:
+                informer.pending.append(json.loads(line))
+        finally:
+            # The informer resumes after the last event that it has got, so the pending ones will come again.
+            with self.server.lock:
+                informer.pending.clear()
+                informer.write = None
+
+    def _start_response(self, code: int, content_type: str) -> None:
+        self.send_response(code)
+        self.send_header("Content-Type", content_type)
+        self.send_header("Transfer-Encoding", "chunked")
+        self.end_headers()
+
+    def _write(self, chunk: bytes) -> None:
+        """Send a chunk of the body. An empty one ends it."""
+        self.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))

@@ -1,0 +1,139 @@
+"""Decides the properties of `explore failover` on what has happened in a real cluster. They share no code with the model's.
+
+Each check returns a sentence about the violation, or None.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from itertools import combinations
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, name_of
+from kubeproof.impl.client.requests import Object
+
+
+class Change(NamedTuple):
+    """A write that has changed an object. `cached` is the object that the informer of its sender had."""
+
+    sender: str
+    before: Object | None
+    after: Object | None
+    cached: Object | None = None
+
+
+@dataclass
+class Observation:
+    """The `objects` at the end, all `changes`, and the `containers` that the kubelets of the Run have started for real pods.
+
+    `outages` names the faults during which a write has failed, and `lost` has the objects that a restore has changed.
+    `find_active_leaders` gives new work to the leaders of each kind that has several, and returns those that do it.
+    """
+
+    objects: list[Object] = field(default_factory=list)
+    changes: list[Change] = field(default_factory=list)
+    containers: list[Containers] = field(default_factory=list)
+    outages: list[str] = field(default_factory=list)
+    lost: list[Object] = field(default_factory=list)
+    find_active_leaders: Callable[[], list[str]] = list
+
+    def select(self, kind: str) -> list[Object]:
+        """Return the objects of a kind at the end."""
+        return [value for value in self.objects if value["kind"] == kind]
+
+    def list_versions(self, kind: str) -> list[Object]:
+        """Return all states that the objects of a kind have had."""
+        return [change.after for change in self.changes if change.after and change.after["kind"] == kind]
+
+
+def find_surplus_pods(observed: Observation) -> str | None:
+    """Find an owner with more active pods than it has ever requested."""
+    for owner in observed.objects:
+        uid = fields.uid(owner)
+        pods = [pod for pod in observed.select("Pod") if fields.is_active(pod) and fields.controller(pod) == uid]
+        if not pods:
+            continue
+        specs = [version["spec"] for version in observed.list_versions(owner["kind"]) if fields.uid(version) == uid]
+        requested = max(spec.get("replicas", spec.get("parallelism", 0)) for spec in specs)
+        if len(pods) > requested:
+            return f"{name_of(owner)} has {len(pods)} active pods, and has never requested more than {requested}"
+    return None
+
+
+def find_two_leaders(observed: Observation) -> str | None:
+    """Find two leaders that do the same work."""
+    leaders = observed.find_active_leaders()
+    return f"{listed(leaders)} both act on a new object" if len(leaders) > 1 else None
+
+
+def find_overcommitted_node(observed: Observation) -> str | None:
+    """Find a node whose pods request more CPU than it has."""
+    for node in observed.select("Node"):
+        pods = [pod for pod in observed.select("Pod") if fields.node_of(pod) == fields.name(node) and not fields.has_ended(pod)]
+        containers = [container for pod in pods for container in pod["spec"]["containers"]]
+        requested = sum(fields.amount(fields.at(container, "resources", "requests", "cpu")) for container in containers)
+        capacity = node["status"]["allocatable"]["cpu"]
+        if requested > fields.amount(capacity):
+            return f"{listed(map(name_of, pods))} request {float(requested):g} CPUs of {name_of(node)}, which has {capacity}"
+    return None
+
+
+def find_miscounted_job(observed: Observation) -> str | None:
+    """Find a Job that counts more successes than there were."""
+    succeeded = {fields.uid(pod) for pod in observed.list_versions("Pod") if fields.at(pod, "status", "phase") == "Succeeded"}
+    for job in observed.select("Job"):
+        count = fields.at(job, "status", "succeeded") or 0
+        if count > len(succeeded):
+            return f"{name_of(job)} has status.succeeded: {count}, after the success of {counted(len(succeeded), 'pod')}"
+    return None
+
+
+def find_outage(observed: Observation) -> str | None:
+    """Find a time at which writes have failed."""
+    return f"a write has failed {observed.outages[0]}" if observed.outages else None
+
+
+def find_lost_write(observed: Observation) -> str | None:
+    """Find acknowledged writes that a restore has undone."""
+    return f"the restore has undone writes to {listed(map(name_of, observed.lost))}" if observed.lost else None
+
+
+def find_duplicate_pod(observed: Observation) -> str | None:
+    """Find a name of a pod for which containers run twice."""
+    for one, other in combinations(observed.containers, 2):
+        if one.pod == other.pod:
+            return f"pod {one.pod} runs on {one.node} and on {other.node}"
+    return None
+
+
+def find_second_binding(observed: Observation) -> str | None:
+    """Find a pod that has moved to another node."""
+    for sender, before, after, _ in observed.changes:
+        if after and fields.node_of(before) not in ("", fields.node_of(after)):
+            return f"{sender} has moved {name_of(after)} from {fields.node_of(before)} to {fields.node_of(after)}"
+    return None
+
+
+def find_wrong_target(observed: Observation) -> str | None:
+    """Find a write that has hit the successor of the object that it was meant for."""
+    for sender, before, _, cached in observed.changes:
+        if before and cached and fields.uid(before) != fields.uid(cached):
+            return f"a write of {sender} for an earlier {name_of(before)} has hit its successor"
+    return None
+
+
+CHECKS: dict[str, Callable[[Observation], str | None]] = {
+    "more_pods": find_surplus_pods,
+    "two_leaders": find_two_leaders,
+    "overcommitted_node": find_overcommitted_node,
+    "miscounted_job": find_miscounted_job,
+    "outage": find_outage,
+    "lost_write": find_lost_write,
+    "duplicate_pod": find_duplicate_pod,
+    "one_pod_per_ordinal": find_duplicate_pod,
+    "bound_once": find_second_binding,
+    "no_lost_write": find_wrong_target,
+}

@@ -1,0 +1,92 @@
+"""Confirms or refutes counterexamples of `explore failover` on the real components from the PATH."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack, closing
+
+from kubeproof.conformance.conform.real.attempt import Attempt, find_obstacle
+from kubeproof.conformance.conform.real.control_plane import ControlPlane, require_executables, start_control_plane
+from kubeproof.conformance.conform.real.counterexample import Counterexample, read_counterexample
+from kubeproof.conformance.conform.real.hazards import CHECKS
+from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
+from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.conformance.record.etcd.server import EtcdFailed
+from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.properties import about
+from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.scenarios.replay import REPLAY
+
+ATTEMPTS_MAX = 3
+
+
+class RealCluster:
+    """Replays Runs one after the other. They share the control plane, which takes longest to start, until it is closed."""
+
+    def __init__(self) -> None:
+        self._stack = ExitStack()
+        self._plane: ControlPlane | None = None
+
+    def close(self) -> None:
+        """End all processes, and remove their data."""
+        self._plane = None
+        with uninterrupted():
+            self._stack.close()
+
+    def replay(self, path: str, limits: Limits) -> Result:
+        """Return `violated` if a counterexample recurs, `holds` if it is refuted, and else `unknown`. Raises InvalidInput."""
+        begun = time.perf_counter()
+        details: dict[str, object] = {"version": None, "attempts": 0, "steps": None, "evidence": []}
+        violated = None
+        try:
+            counterexample = read_counterexample(path, limits)
+            details["steps"] = len(counterexample.steps)
+            details["evidence"] = [
+                {"file": path, "line": None, "what": f"{number}. {step.sentence}"}
+                for number, step in enumerate(counterexample.steps, 1)
+            ]
+            finding = self._confirm(counterexample, limits, details)
+            violated = counterexample.violated
+            verdict, message = Verdict.VIOLATED, f"confirmed on Kubernetes {details['version']}: {finding}"
+        except Refuted as refutation:
+            verdict, message = Verdict.HOLDS, f"refuted on Kubernetes {details['version']}: {refutation}"
+        except (Inconclusive, LimitReached) as problem:
+            verdict, message = Verdict.UNKNOWN, f"neither confirmed nor refuted: {problem}"
+        result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - begun, details)
+        return about(result, violated or REPLAY)
+
+    def _confirm(self, counterexample: Counterexample, limits: Limits, details: dict[str, object]) -> str:
+        """Return how the property is violated in the real cluster, and note the attempts in `details`."""
+        require_executables()
+        if counterexample.violated not in CHECKS:
+            raise Inconclusive(f"--real cannot decide {counterexample.violated or 'whether a workload converges'}")
+        if obstacle := find_obstacle(counterexample.steps):
+            raise Inconclusive(obstacle)
+        for attempt in range(1, ATTEMPTS_MAX + 1):
+            details["attempts"] = attempt
+            try:
+                plane = self._get_plane(counterexample.members, limits)
+                details["version"] = plane.client.require("GET", "/version")["gitVersion"]
+                return _attempt(plane, counterexample, limits)
+            except LimitReached:
+                self.close()
+                raise
+            except (Inconclusive, EtcdFailed, Failed) as problem:
+                self.close()  # The control plane may be the cause, or be left in the middle of a fault.
+                reason = str(problem)
+        raise Inconclusive(reason)
+
+    def _get_plane(self, members: int, limits: Limits) -> ControlPlane:
+        if self._plane is None or len(self._plane.members) != members:
+            self.close()
+            self._plane = self._stack.enter_context(start_control_plane(members, limits))
+        return self._plane
+
+
+def _attempt(plane: ControlPlane, counterexample: Counterexample, limits: Limits) -> str:
+    with closing(Attempt(plane, counterexample.steps, limits)) as attempt:
+        finding = CHECKS[counterexample.violated](attempt.run())
+    if finding is None:
+        raise Refuted(f"all steps are possible, but do not lead to {counterexample.violated}")
+    return finding

@@ -1,0 +1,33 @@
+"""The two ways in which an attempt ends early, and waiting that ends it when it takes too long."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from kubeproof.conformance.run.limits import Limits
+
+Found = TypeVar("Found")
+START_S = 300.0
+"""How long a process may take to start on a busy machine."""
+POLL_S = 0.1
+
+
+class Refuted(Exception):
+    """A step cannot happen, or has another outcome than in the Run."""
+
+
+class Inconclusive(Exception):
+    """The attempt says nothing about the Run. Another one may succeed."""
+
+
+def wait_for(find: Callable[[], Found | None], what: str, limits: Limits, limit_s: float = START_S) -> Found:
+    """Return the first result of a function that is not empty. Raises Inconclusive and LimitReached."""
+    deadline = time.monotonic() + limit_s
+    while not (found := find()):
+        limits.check()
+        if time.monotonic() > deadline:
+            raise Inconclusive(f"timed out after {limit_s:g} s waiting for {what}")
+        time.sleep(POLL_S)
+    return found

@@ -1,0 +1,64 @@
+"""Each check finds its hazard in one observation, and nothing in a similar one."""
+
+import pytest
+
+from kubeproof.conformance.conform.real.hazards import CHECKS, Change, Observation
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
+
+
+def make(kind, name, uid="", metadata=(), **parts):
+    return {"kind": kind, "metadata": {"name": name, "uid": uid or name, **dict(metadata)}, **parts}
+
+
+def make_pod(name, node="", phase="Running", **more):
+    spec = {"nodeName": node, "containers": [{"resources": {"requests": {"cpu": "600m"}}}]}
+    owners = {"ownerReferences": [{"uid": "web", "controller": True}]}
+    return make("Pod", name, metadata=owners, spec=spec, status={"phase": phase}, **more)
+
+
+def create(*objects):
+    """Observe these writes, of which the last one of each name remains."""
+    remaining = {value["metadata"]["name"]: value for value in objects}
+    return Observation([*remaining.values()], [Change("user", None, value) for value in objects])
+
+
+def make_set(replicas):
+    return make("ReplicaSet", "web", spec={"replicas": replicas})
+
+
+def make_job(succeeded):
+    return make("Job", "web", spec={}, status={"succeeded": succeeded})
+
+
+def observe_containers(*pods):
+    return Observation(containers=[Containers(pod, str(number), f"node-{number}") for number, pod in enumerate(pods)])
+
+
+def observe_change(before, after, cached=None):
+    return Observation(changes=[Change("controller-manager-0", before, after, cached)])
+
+
+NODE = make("Node", "n", status={"allocatable": {"cpu": "1"}})
+PODS = make_pod("a", "n"), make_pod("b", "n")
+CASES = {
+    "more_pods": (create(make_set(1), *PODS), create(make_set(2), *PODS, make_set(1))),
+    "two_leaders": (Observation(find_active_leaders=lambda: ["scheduler-0", "scheduler-1"]), Observation()),
+    "overcommitted_node": (create(NODE, *PODS), create(NODE, *PODS, make_pod("b", "n", "Failed"))),
+    "miscounted_job": (
+        create(make_job(2), make_pod("a", phase="Succeeded")),
+        create(make_job(1), make_pod("a", phase="Succeeded")),
+    ),
+    "outage": (Observation(outages=["without an API server"]), Observation()),
+    "lost_write": (Observation(lost=[NODE]), Observation()),
+    "duplicate_pod": (observe_containers("web-0", "web-0"), observe_containers("web-0", "web-1")),
+    "one_pod_per_ordinal": (observe_containers("web-0", "web-0"), observe_containers("web-0")),
+    "bound_once": (observe_change(PODS[0], make_pod("a", "m")), observe_change(make_pod("a"), PODS[0])),
+    "no_lost_write": (observe_change(PODS[0], None, make_pod("a", uid="earlier")), observe_change(PODS[0], None, PODS[0])),
+}
+
+
+@pytest.mark.parametrize("hazard", CHECKS)
+def test_a_check_tells_its_hazard_from_a_clean_run(hazard):
+    hazardous, clean = CASES[hazard]
+    assert CHECKS[hazard](hazardous)
+    assert CHECKS[hazard](clean) is None
