@@ -245,6 +245,9 @@ class Model:
     `preventions` has the setting that prevents each observable situation, or hazard. `narrate` words each step of a path,
     which is given as the local states before the step and its action. A model that `is_whole` is searched without the compiler
     (whole.py).
+
+    `not_guaranteed` has the properties of which the system gives only a part, each with the reason. That part is checked, but
+    the property is never reported to hold.
     """
 
     system: System
@@ -271,6 +274,7 @@ class Model:
     preventions: Mapping[str, str] = field(default_factory=dict)
     narrate: Callable[[Sequence[tuple[tuple[Local, ...], Action]]], Sequence[Narrated]] | None = None
     is_whole: bool = False
+    not_guaranteed: Mapping[str, str] = field(default_factory=dict)
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

@@ -48,7 +48,7 @@ def property_ids(model: Model) -> list[str]:
 
 def inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
     """The properties that no search of this model checks, each with the reason."""
-    found = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out")
+    found = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out") | dict(model.not_guaranteed)
     components = len(model.component_names)
     for each in (*model.always, *model.observable):
         if (size := size_of(each, components)) > components:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELETIONS, SCALINGS
+from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS, SCALINGS
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_active, items, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import SCALINGS
+from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples

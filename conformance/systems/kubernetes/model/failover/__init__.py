@@ -5,8 +5,10 @@ items  symmetry  state            objects without generated names, and the state
 reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
 server  components                the code of impl/
 scopes  aliases  dialogue         what it is shown, so that each call is remembered by what it reads
-workloads  syncs  effects         what components can do, and the objects after that
+workloads  users  controllers     the objects of each workload, and who acts on them
+syncs  effects                    what components can do, and the objects after that
 steps  faults                     what can happen
+history  work_queue               what a state remembers of earlier steps
 properties  narration             guarantees and hazards, steps as sentences
 transcript                        steps as data
 informers                         the same cluster with the informers and caches of each process, which is far slower

@@ -6,19 +6,20 @@ The model in informers.py makes no such assumption, and tests compare the two.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Hashable, Iterable
 from functools import cache
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NOW, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, CONTAINERS, NOW, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, item_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.process import answered, named
-from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, Resource
+from kubeproof.impl.client.requests import LEASES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object, Resource, collection_of
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.client.view import Index, Key, View, by_node
 from kubeproof.impl.client.workers import Workers
@@ -32,6 +33,7 @@ from kubeproof.impl.node.kubelet import heartbeats, pods_controller
 from kubeproof.impl.node.pods import cared_for
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.claims import BIND_COMPLETED
 from kubeproof.impl.scheduler.scheduler import Scheduler
 
 CAPACITY = {"cpu": "1", "pods": "10"}
@@ -62,10 +64,14 @@ UNREACHABLE, PLACED = "unreachable", "placed"
 
 
 class End(NamedTuple):
-    """The end of a sync: the collections in which it has to observe its own writes, and what a kubelet has of its pod."""
+    """The end of a sync: the collections in which it has to observe its own writes, and what a kubelet has of its pod.
+
+    A key `is_requeued` if its controller syncs it again without an event.
+    """
 
     awaited: frozenset[str] = frozenset()
     containers: Item | None = None
+    is_requeued: bool = False
 
 
 def by_name(value: Object) -> Iterable[Hashable]:
@@ -100,14 +106,20 @@ class _Session(View):
         """Send a request, and return its response."""
         if request.path.startswith(LEASES.group_version):
             return Response(200, self._lease(self._node or request.path.rpartition("/")[2]))
+        resource, namespace = collection_of(request.path)
+        if resource.plural == "events":  # No component reads them.
+            return Response(201, json.loads(request.body))
+        if request.method == "GET" and request.path == resource.path(namespace):
+            # Only the protection of claims lists objects, and its cache is never stale.
+            return Response(200, {"items": self.all(resource)})
         reply: Reply = self._ask(item_of(request))
         self.has_changed |= reply.has_changed
         return reply.served.response()
 
-    def run(self, workers: Workers, key: Hashable, agent: str) -> None:
-        """Sync a key, and again after each wait that it asks for, until that changes an object."""
+    def run(self, workers: Workers, key: Hashable, agent: str, waits: int = WAITS_MAX) -> None:
+        """Sync a key, and again after each of so many waits that it asks for, until that changes an object."""
         workers.view = self
-        for _ in range(1 + WAITS_MAX):
+        for _ in range(1 + waits):
             for _ in answered(workers.work_on(0, key, self.now, agent), self.send):
                 pass
             time = workers.next_time()
@@ -120,12 +132,15 @@ class _Session(View):
         return {"kind": "Lease", "metadata": {"uid": node}, "spec": {"renewTime": micro_timestamp(renewed)}}
 
 
-def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask) -> End:
-    """Let a controller of kube-controller-manager sync a key."""
+def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True) -> End:
+    """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
     workers, session = Workers([controller], bugs), _Session(ask)
-    session.run(workers, key, "kube-controller-manager")
+    if not has_timeouts:
+        session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, everything, None))), NOW)
+    session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
     written = [each for _, some in workers.export(0).workers[0].written for each in some]
-    return End(frozenset([each.resource.plural for each in written if not workers.has_seen(each, session.now)]))
+    awaited = frozenset([each.resource.plural for each in written if not workers.has_seen(each, session.now)])
+    return End(awaited, is_requeued=workers.next_time() is not None)
 
 
 def monitor_nodes(controller: Controller, ask: Ask) -> End:
@@ -194,6 +209,12 @@ def placed(pod: Item) -> Item | None:
     return Item.of({"spec": {"nodeName": pod.node, "containers": [container("")]}, "status": {}})
 
 
+def _bind(claim: Object) -> Object:
+    """Return a claim with a volume that all nodes reach. Volumes are not stored: each claim gets one immediately."""
+    metadata = claim["metadata"] | {"annotations": {BIND_COMPLETED: "yes"}}
+    return claim | {"metadata": metadata, "spec": claim["spec"] | {"volumeName": metadata["name"]}}
+
+
 def schedule(name: str, node: str, ask: Ask) -> End:
     """Let the scheduler bind a pod, if this node is among the best ones.
 
@@ -205,6 +226,11 @@ def schedule(name: str, node: str, ask: Ask) -> End:
         for number, each in enumerate(ask(PLACED))
     ]
     scheduler.replace("nodes", session.all(NODES), NOW)
+    claims = [*map(_bind, session.all(PERSISTENT_VOLUME_CLAIMS))]
+    scheduler.replace(CLAIMS, claims, NOW)
+    scheduler.replace(
+        "persistentvolumes", [{"metadata": {"name": each["spec"]["volumeName"]}, "spec": {}} for each in claims], NOW
+    )
     scheduler.replace("pods", [*others, *session.select(PODS, by_name, name)], NOW)
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():
         if request.path.endswith("/binding") and item_of(request).value["body"]["target"]["name"] == node:

@@ -21,6 +21,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_
 
 BOUND_AGAIN, OVERWRITTEN = "bound again", "overwritten"
 """What a write must never do: move a pod, or take effect on another version or incarnation than the one that it names."""
+REPLACEMENT_DELETED = "replacement deleted"
+"""A deletion that names no uid has hit a later object with the same name."""
 
 
 class Exchange(NamedTuple):
@@ -43,7 +45,7 @@ Difference = tuple[frozenset[Item], frozenset[Item]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Effect:
-    """Some `exchanges`, and some changes `outside` of etcd, with the names of the state before.
+    """Some `exchanges`, and some changes `outside` of the objects that they address, with the names of the state before.
 
     `changed` has the keys of all changed objects, `breaches` what the writes must not have done, and `successes` counts the
     containers that have exited with code 0. `plain` is about the objects without tokens, and `named` about the others.
@@ -137,8 +139,15 @@ def _breaches(exchange: Exchange) -> Iterator[str]:
         return
     if before.node and after is not None and after.node != before.node:
         yield BOUND_AGAIN
-    elif OUTDATED in request.text or request.value.get("about", before.uid) != before.uid:
+    elif OUTDATED in request.text:
         yield OVERWRITTEN
+    elif request.value.get("about", before.uid) != before.uid:
+        yield REPLACEMENT_DELETED if _deletes_by_name(request) else OVERWRITTEN
+
+
+def _deletes_by_name(request: Item) -> bool:
+    options = request.value["body"] or {}
+    return request.value["method"] == "DELETE" and not options.get("preconditions")
 
 
 def _has_succeeded(item: Item | None) -> bool:

@@ -22,12 +22,14 @@ Shared = TypeVar("Shared", bound=Hashable)
 TOKEN = re.compile(r"\b(?:pod|node)-\d+\b")
 LATEST, OUTDATED = '"resourceVersion": "2"', '"resourceVersion": "1"'
 """Versions are only compared with the stored one, so there are two."""
-CONTAINERS, OUTAGES = "containers", "outages"
-"""Collections that are not stored in etcd: what runs on the nodes, and the nodes whose kubelets reach no API server."""
+CONTAINERS, OUTAGES, CLOCKS = NOT_STORED = "containers", "outages", "clocks"
+"""Collections outside of etcd: what runs on the nodes, the nodes whose kubelets reach no API server, and a CronJob's time."""
+CLAIMS, BUDGETS = "persistentvolumeclaims", "poddisruptionbudgets"
 OLD, NEW = "app:1", "app:2"
 NOW = START + 3600
-"""All stored times are START, so by now every backoff has ended."""
+"""Stored times are START, so by now every backoff has ended. Only those of schedules and evictions are kept."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
+_KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedPods"}
 
 
 class Item:
@@ -144,7 +146,16 @@ def stored(value: Object, token: str) -> Item:
         metadata.pop("annotations", None)
     metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2", "generation": 1}
     status = {"status": _status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
-    return Item(_TIME.sub(timestamp(START), json.dumps(value | {"metadata": metadata} | status, sort_keys=True)))
+    item = Item(_TIME.sub(timestamp(START), json.dumps(value | {"metadata": metadata} | status, sort_keys=True)))
+    if kind in _KEPT_TIMES and (time := value["status"].get(_KEPT_TIMES[kind])):
+        return Item.of(item.value | {"status": item.value["status"] | {_KEPT_TIMES[kind]: time}})
+    return item
+
+
+def make_clock(minutes: int) -> Item:
+    """Return the clock of a CronJob, so many minutes after its creation."""
+    metadata = {"name": "clock", "uid": "clock"}
+    return Item.of({"kind": "Clock", "metadata": metadata, "minutes": minutes, "time": START + 60 * minutes})
 
 
 def _status(kind: str, status: Object, is_owned: bool) -> Object:
@@ -168,4 +179,11 @@ def _status(kind: str, status: Object, is_owned: bool) -> Object:
             return {"replicas": 0} | only("currentRevision", "collisionCount")
         case "Job":
             return only("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
+        case "PersistentVolumeClaim":
+            return only("phase")
+        case "CronJob":
+            active = [{name: each[name] for name in each if name != "resourceVersion"} for each in status.get("active") or ()]
+            return {"active": active} if active else {}
+        case "PodDisruptionBudget":
+            return only("observedGeneration", "currentHealthy", "desiredHealthy", "disruptionsAllowed")
     return only("collisionCount")

@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import count
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps, work_queue
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
-from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.server import request_of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, TOKEN, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, request_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
@@ -31,11 +32,19 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, s
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 
-_KINDS = {"replicasets": "ReplicaSet", "deployments": "Deployment", "statefulsets": "StatefulSet", "jobs": "Job"}
-_CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job"}
+_KINDS = {
+    "replicasets": "ReplicaSet",
+    "deployments": "Deployment",
+    "statefulsets": "StatefulSet",
+    "jobs": "Job",
+    "cronjobs": "CronJob",
+    BUDGETS: "PodDisruptionBudget",
+}
+_CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job", CLAIM_PROTECTION: "PVC protection"}
 _COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
     "pods": "pods",
     "controllerrevisions": "ControllerRevisions",
+    CLAIMS: "PersistentVolumeClaims",
 }
 
 
@@ -79,6 +88,8 @@ class _Narrator:
         actor, text = self._worded(state, move)
         if move.begun is not None and not move.begun.is_in_flight:
             text += f"; {self._missing(move.begun)}"
+        if (idle := move.after.past.idle) and not state.past.idle:
+            text += f"; no event requeues {_KINDS[idle.kind]} {idle.name}"
         text += "".join([f"; then {_removed(each)}" for each in move.removals])
         actor, text = self._named(actor), self._named(text)
         step = self._transcript.start_step(state, move, process)
@@ -119,6 +130,10 @@ class _Narrator:
                 return "apiserver", "the API server that lags catches up"
             case steps.CATCH_UP:
                 return process, f"the cache of {subject} catches up"
+            case steps.TICK:
+                return "clock", f"the next scheduled time of CronJob {NAME} comes"
+            case work_queue.RESYNC:
+                return process, f"the informers of {process} resync, as they do every 12 to 24 hours"
             case steps.EXIT:
                 return process, f"{process} fails to renew its Lease, and exits"
             case steps.DISCONNECT | steps.RECONNECT:
@@ -193,6 +208,8 @@ class _Narrator:
         )
 
     def _kind(self, task: Task) -> str:
+        if task.kind in COLLECTORS:
+            return "the garbage collector"
         if task.process == MANAGER:
             return sentences.controller_of(_CONTROLLERS[task.kind])
         return {USER: "a user", SCHEDULER: "the scheduler"}.get(task.process, f"the kubelet on {task.node}")
@@ -212,6 +229,8 @@ def _writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
                 if each.has_changed
                 else write._replace(verb="try", object=f"to {write.verb} {write.object}", detail=detail)
             )
+        elif request.path.endswith(EVICTION_PATH):
+            yield sentences.of_request(request)
         elif each.has_changed:
             yield _of_change(before, after)
         elif code >= 400:

@@ -3,19 +3,35 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
+from itertools import pairwise
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN, REPLACEMENT_DELETED
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, of, running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
+    DELETE,
+    NAME,
+    ORPHAN,
+    BudgetedReplicaSet,
+    CronJob,
+    DeletedReplicaSet,
+    Job,
+    StatefulSetWithClaims,
+    of,
+    running_containers,
+)
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.impl.client.requests import JOBS, STATEFUL_SETS
-from kubeproof.impl.controllers.pods import has_ended, is_active
+from kubeproof.impl.client.requests import DEPLOYMENTS, STATEFUL_SETS
+from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.controllers.job import is_finished
+from kubeproof.impl.controllers.pods import has_ended, is_active, is_deleted
 
 
 class Hazard(NamedTuple):
@@ -54,9 +70,41 @@ HAZARDS = {
         "After a restore, a pod or an ordinal of a StatefulSet runs twice.",
         "stop the containers on all nodes before the API servers start on the restored data",
     ),
+    "deleted_replacement": Hazard(
+        "A deletion that was meant for a StatefulSet's pod hits its replacement, which has the same name.",
+        "none, as the controller sends no uid; the pod is created again, so let the application survive one more restart",
+    ),
+    "deleted_claim": Hazard(
+        "A StatefulSet's claim is deleted, although no user has scaled it down.",
+        "`whenScaled: Retain`, the default; a volume with `persistentVolumeReclaimPolicy: Retain` at least keeps the data",
+    ),
+    "missing_pod": Hazard(
+        "A StatefulSet stays a pod short until the next resync, as no event requeues it.",
+        "`whenScaled: Retain`, or scaling up only after the claim is deleted; any change of the StatefulSet repairs it",
+    ),
+    "unexpected_job": Hazard(
+        "A CronJob never lists the Job of its latest scheduled time as active.",
+        "none, as the controller fails to adopt a Job that exists; monitor the Jobs, not the CronJob's `status.active`",
+    ),
+    "concurrent_jobs": Hazard(
+        "Two Jobs of a CronJob are active despite `concurrencyPolicy: Forbid`.",
+        "a lock in the application, or an `activeDeadlineSeconds` that ends each Job before the next scheduled time",
+    ),
+    "exceeded_budget": Hazard(
+        "An eviction leaves fewer healthy pods than its PodDisruptionBudget requires.",
+        "evicting one pod at a time, after checking that the others are ready; or a `minAvailable` with one pod to spare",
+    ),
+    "deleted_orphan": Hazard(
+        "The garbage collector deletes a pod that a user has asked to orphan.",
+        "removing the pods' `ownerReferences` yourself, or not deleting an owner just after it has created pods",
+    ),
+    "remaining_dependent": Hazard(
+        "An owner that is deleted in the foreground is removed before one of its pods.",
+        "waiting for the pods as well as for their owner: `kubectl wait --for=delete pod --selector ...`",
+    ),
 }
 PREVENTIONS = {name: each.prevention for name, each in HAZARDS.items()}
-CONVERGES = "no_lost_pod"
+CONVERGES, KEEPS_WRITES = "no_lost_pod", "no_lost_write"
 
 
 def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
@@ -73,7 +121,6 @@ def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
 class Facts(NamedTuple):
     """What the properties ask about the objects of a state."""
 
-    has_surplus: bool
     is_overcommitted: bool
     pod_runs_twice: bool
     name_runs_twice: bool
@@ -82,11 +129,15 @@ class Facts(NamedTuple):
 
 
 class Properties:
-    """The properties for a workload of so many replicas."""
+    """The properties of a cluster, whose controllers have these fixes."""
 
-    def __init__(self, workload: Workload, replicas: int) -> None:
-        self._workload, self._replicas = workload, replicas
+    def __init__(self, steps: Steps, fixes: Fixes) -> None:
+        self._steps = steps
+        self._fixes = fixes
+        self._workload = steps.settings.workload
+        self._replicas = steps.settings.replicas
         self._facts = cache(self._facts_of)
+        self._has_surplus = cache(self._find_surplus)
 
     def guarantees(self) -> tuple[Property, ...]:
         """Return what must always hold. A restore that loses writes voids what was promised about the lost ones."""
@@ -98,7 +149,7 @@ class Properties:
         found = [
             Property("bound_once", "A pod is bound once, and runs on no other node.", bound_once),
             Property(
-                "no_lost_write",
+                KEEPS_WRITES,
                 "No write replaces or deletes what was acknowledged after its sender had read the object.",
                 lambda state: OVERWRITTEN not in state.marks,
             ),
@@ -114,39 +165,109 @@ class Properties:
         """Return the hazards that this cluster has the parts for."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
-            "more_pods": lambda state: not facts(state.items).has_surplus,
+            "more_pods": lambda state: not self._has_surplus(state.items, state.past.sizes),
             "two_leaders": lambda state: not state.past.former,
             "overcommitted_node": lambda state: not facts(state.items).is_overcommitted,
         }
-        if self._workload.resource == JOBS:
+        if isinstance(self._workload, Job):
             absent["miscounted_job"] = lambda state: facts(state.items).succeeded <= state.past.successes
         if may_stop:
             absent["outage"] = lambda state: OUTAGE not in state.marks
             absent["lost_write"] = lambda state: WRITES_LOST not in state.marks
             absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.items).name_runs_twice)
+        for name, is_present in self._own_hazards():
+            absent[name] = _negate(is_present)
         return tuple([Property(name, HAZARDS[name].sentence, holds) for name, holds in absent.items()])
+
+    def exceptions(self) -> dict[str, str]:
+        """Return the guarantees that Kubernetes does not give for this workload, each with the reason.
+
+        The search still checks what remains of them, but never reports that they hold.
+        """
+        found = {}
+        workload = self._workload
+        if workload.resource == STATEFUL_SETS and not self._fixes.deletes_with_uid:
+            found[KEEPS_WRITES] = "Kubernetes does not guarantee it for a StatefulSet: see the hazard deleted_replacement"
+        if (
+            isinstance(workload, StatefulSetWithClaims)
+            and workload.when_scaled == DELETE
+            and not self._fixes.retries_stale_claims
+        ):
+            found[CONVERGES] = "Kubernetes does not guarantee it with `whenScaled: Delete`: see the hazard missing_pod"
+        return found
 
     def convergence(self, without: Iterable[str]) -> Recoverable:
         """Return the property that the workload can converge from every state."""
         sentence = "The workload can converge again, without further faults and without help from users."
         return Recoverable(CONVERGES, sentence, lambda state: self._facts(state.items).has_converged, without=tuple(without))
 
+    def _own_hazards(self) -> Iterator[tuple[str, Callable[[State], bool]]]:
+        """Yield the hazards that only some workloads have, each with its condition."""
+        workload = self._workload
+        if workload.resource == STATEFUL_SETS:
+            yield "deleted_replacement", lambda state: REPLACEMENT_DELETED in state.marks
+        match workload:
+            case StatefulSetWithClaims():
+                yield "deleted_claim", self._has_deleted_claim
+                yield "missing_pod", self._has_missing_pod
+            case CronJob():
+                yield "unexpected_job", self._has_unexpected_job
+                yield "concurrent_jobs", lambda state: len(_unfinished_jobs(state.items)) > 1
+            case BudgetedReplicaSet():
+                yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
+            case DeletedReplicaSet() if workload.policy == ORPHAN:
+                yield "deleted_orphan", lambda state: COLLECTED_AFTER_OWNER in state.marks
+            case DeletedReplicaSet():
+                yield "remaining_dependent", lambda state: state.past.has_left_dependents
+
+    def _has_deleted_claim(self, state: State) -> bool:
+        if any(later < earlier for earlier, later in pairwise((self._replicas, *state.past.sizes))):
+            return False
+        return any(is_deleted(each.value) for each in of(state.items, CLAIMS))
+
+    def _has_missing_pod(self, state: State) -> bool:
+        """Whether the controller is idle without a pod, and no component is about to do anything that could requeue it."""
+        if not state.past.idle or state.delays or of(state.items, OUTAGES) or self._steps.possible(state):
+            return False
+        return bool(len(of(state.items, "pods")) < self._workload.own(state.items).value["spec"]["replicas"])
+
+    def _has_unexpected_job(self, state: State) -> bool:
+        """Whether the Job of the latest time is not listed, and no sync or delayed request of the CronJob changes that."""
+        (clock,) = of(state.items, CLOCKS)
+        latest = f"{NAME}-{int(clock.value['time']) // 60}"
+        listed = [each["name"] for each in self._workload.own(state.items).value["status"].get("active", ())]
+        if latest in listed or latest not in _unfinished_jobs(state.items) or state.delays:
+            return False
+        return all(sync.task.kind != "cronjobs" for sync in self._steps.possible(state))
+
     def _facts_of(self, items: Items) -> Facts:
-        pods, running, own = of(items, "pods"), running_containers(items), self._workload.own(items)
+        running = running_containers(items)
         return Facts(
-            has_surplus=any(count > self._requested(own, owner) for owner, count in _active(items)),
-            is_overcommitted=_repeats([each.node for each in pods if each.node and not has_ended(each.value)]),
+            is_overcommitted=_repeats([each.node for each in of(items, "pods") if each.node and not has_ended(each.value)]),
             pod_runs_twice=_repeats([each.uid for each in running]),
             name_runs_twice=_repeats([each.name for each in running]),
-            succeeded=own.value["status"].get("succeeded", 0),
+            succeeded=sum([each.value["status"].get("succeeded", 0) for each in of(items, "jobs")]),
             has_converged=self._workload.has_converged(items) and not of(items, OUTAGES),
         )
 
-    def _requested(self, own: Item, owner: Item) -> int:
-        """Return the most pods that an owner was ever asked for: the new ReplicaSet of a Deployment only grows."""
-        wanted: int = own.value["spec"][self._workload.size_field]
-        is_new = owner is not own and fields.image(owner.value["spec"]["template"]) == fields.image(own.value["spec"]["template"])
-        return owner.value["spec"]["replicas"] if is_new and wanted == self._replicas else max(wanted, self._replicas)
+    def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
+        return any(count > self._count_requested(items, sizes, owner) for owner, count in _active(items))
+
+    def _count_requested(self, items: Items, sizes: tuple[int, ...], owner: Item) -> int:
+        """Return the most pods that an owner was ever asked for. Unless scaled, a Deployment's new ReplicaSet only grows."""
+        if self._workload.resource == DEPLOYMENTS and not sizes:
+            wanted = self._workload.own(items).value["spec"]["template"]
+            if fields.image(owner.value["spec"]["template"]) == fields.image(wanted):
+                return int(owner.value["spec"]["replicas"])
+        return max((self._replicas, *sizes))
+
+
+def _negate(condition: Callable[[State], bool]) -> Callable[[State], bool]:
+    return lambda state: not condition(state)
+
+
+def _unfinished_jobs(items: Items) -> list[str]:
+    return [each.name for each in of(items, "jobs") if not is_finished(each.value)]
 
 
 def _active(items: Items) -> list[tuple[Item, int]]:

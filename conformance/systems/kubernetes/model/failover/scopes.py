@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTAGES, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CONTAINERS, OUTAGES, Items
 
 _OF_NODES = frozenset(("nodes", CONTAINERS, OUTAGES))
 
@@ -17,7 +17,7 @@ def of_workloads(items: Items) -> Items:
 
 def of_cluster(items: Items) -> Items:
     """Return what concerns all other components."""
-    return tuple([each for each in items if each.collection in _OF_NODES or each.collection == "pods"])
+    return tuple([each for each in items if each.collection in _OF_NODES or each.collection in ("pods", CLAIMS)])
 
 
 def of_control_plane(items: Items) -> Items:

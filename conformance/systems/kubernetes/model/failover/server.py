@@ -1,6 +1,6 @@
 """The API server of impl/, started once. It serves each request once for each shape of the object that the request is about.
 
-No quota or webhook is installed, so the outcome of a request depends on that object alone.
+No quota or webhook is installed, so the outcome of a request depends on that object alone. An eviction also has a budget.
 """
 
 from __future__ import annotations
@@ -20,12 +20,13 @@ from kubeproof.impl.apiserver.bugs import Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
-from kubeproof.impl.client.requests import Object, collection_of
+from kubeproof.impl.client.requests import CRON_JOBS, Object, collection_of
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
 
 NEW = "pod-999"
+EVICTION_PATH = "/eviction"
 
 
 class Served(NamedTuple):
@@ -49,7 +50,7 @@ def item_of(request: Request) -> Item:
 def _item_of(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
     resource, namespace = collection_of(path)
     body = json.loads(content) if content else None
-    if body and method == "PUT" and path.endswith("/status"):
+    if body and method == "PUT" and path.endswith("/status") and resource != CRON_JOBS:
         body = reductions.essential(body)
     name = path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
     name = name or (body or {})["metadata"].get("name", "")
@@ -78,6 +79,7 @@ class Api(Alone):
         self.handle(ACCOUNT.request())
         self.serve = cache(self._renamed)
         self._by_shape = cache(self._served)
+        self.evict = cache(self._evict)
 
     def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
         """Each request draws the same random numbers, so that its outcome does not depend on earlier ones."""
@@ -100,23 +102,35 @@ class Api(Alone):
         return Served(code, body.renamed(back), after and after.renamed(back))
 
     def _served(self, request: Item, before: Item | None) -> Served:
-        """Store the object, serve the request, and take the outcome out of the store again."""
-        if before is not None:
-            value = before.value | {"metadata": before.value["metadata"] | {"resourceVersion": ""}}
-            self.access_store(PutRequest(storage_key(before).encode(), json.dumps(value).encode()))
+        code, body, changed = self._handle(request, [before] if before else [])
+        assert len(changed) < 2, f"a request has changed several objects: {request.value['url']}"
+        return Served(code, body, next(iter(changed.values()), before))
+
+    def _evict(self, request: Item, pod: Item, budget: Item) -> tuple[Served, Item | None]:
+        """Serve an eviction, and also return the pod's budget after it."""
+        code, body, changed = self._handle(request, [budget, pod])
+        return Served(code, body, changed.get(storage_key(pod), pod)), changed.get(storage_key(budget), budget)
+
+    def _handle(self, request: Item, objects: Sequence[Item]) -> tuple[int, Item, dict[str, Item | None]]:
+        """Store the objects, the last of which is the target, serve the request, and empty the store again.
+
+        Return the code and the body of the response, and each changed object by its key in etcd.
+        """
+        for each in objects:
+            value = each.value | {"metadata": each.value["metadata"] | {"resourceVersion": ""}}
+            self.access_store(PutRequest(storage_key(each).encode(), json.dumps(value).encode()))
         self._events.clear()
         version = f'"resourceVersion": "{self.store.store.revision}"'
         response = self.handle(request_of(Item(request.text.replace(LATEST, version))))
-        token, after = NEW if before is None else before.uid, before
-        keys = {each.kv.key for each in self._events} | ({storage_key(before).encode()} if before else set())
-        assert len(keys) < 2, f"a request has changed several objects: {request.value['url']}"
-        if self._events:
-            last = self._events[-1]
-            after = None if last.type is EventType.DELETE else self._stored(json.loads(last.kv.value), token)
-        for key in keys:
-            self.access_store(DeleteRangeRequest(key))
+        token = objects[-1].uid if objects else NEW
+        changed = {
+            each.kv.key.decode(): None if each.type is EventType.DELETE else self._stored(json.loads(each.kv.value), token)
+            for each in self._events
+        }
+        for key in {*changed, *map(storage_key, objects)}:
+            self.access_store(DeleteRangeRequest(key.encode()))
         is_status = response.body["kind"] == "Status"
-        return Served(response.code, Item.of(response.body) if is_status else self._stored(response.body, token), after)
+        return response.code, Item.of(response.body) if is_status else self._stored(response.body, token), changed
 
     def _stored(self, value: Object, token: str) -> Item:
         item = stored(value, token)

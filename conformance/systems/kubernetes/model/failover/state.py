@@ -11,8 +11,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
-    CONTAINERS,
-    OUTAGES,
+    NOT_STORED,
     TOKEN,
     Item,
     Items,
@@ -60,12 +59,19 @@ class Left(NamedTuple):
 
 
 class Past(NamedTuple):
-    """The kinds of processes of which a former leader is still active, and what else the objects do not tell."""
+    """The kinds of processes of which a former leader is still active, and what else the objects do not tell.
+
+    `sizes` are those to which users have scaled the workload, in their order. work_queue.py explains the `idle` task. An owner
+    `has_left_dependents` if it was removed while pods still referred to it.
+    """
 
     former: tuple[str, ...] = ()
     lost_machines: int = 0
     is_restored: bool = False
     successes: int = 0
+    sizes: tuple[int, ...] = ()
+    idle: Task | None = None
+    has_left_dependents: bool = False
 
 
 class State(Struct, frozen=True, gc=False):
@@ -81,13 +87,13 @@ class State(Struct, frozen=True, gc=False):
 @lru_cache(1 << 16)
 def in_etcd(items: Items) -> Items:
     """Return the stored objects."""
-    return tuple([each for each in items if each.collection not in (CONTAINERS, OUTAGES)])
+    return tuple([each for each in items if each.collection not in NOT_STORED])
 
 
 @cache
 def postponed(exchange: Exchange) -> Item:
     """Return a request that is going to arrive later, with the uid of the object for which it was made."""
-    return Item.of(exchange.request.value | ({"about": exchange.before.uid} if exchange.before else {}))
+    return Item.of(({"about": exchange.before.uid} if exchange.before else {}) | exchange.request.value)
 
 
 @cache

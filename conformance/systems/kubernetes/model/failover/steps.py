@@ -18,8 +18,18 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, collector_of
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
-from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OUTAGES, Item, Items, Renaming, shared
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    CLAIMS,
+    CLOCKS,
+    OUTAGES,
+    Item,
+    Items,
+    Renaming,
+    make_clock,
+    shared,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.server import item_of
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -32,19 +42,21 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     State,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER, Sync, Syncs, Task, concerned
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, OWNERS, Workload, of, template
-from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, READY, new
+from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS, UPDATES
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, CronJob, DeletedReplicaSet, Workload, of
+from kubeproof.conformance.systems.kubernetes.model.objects import READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
-from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.impl.client.requests import NODES, PODS
-from kubeproof.impl.controllers.pods import is_active
+from kubeproof.impl.client.requests import NODES
 
-FAULTS, DELAYS, DELETIONS, SCALINGS, UPDATES = "faults", "delays", "deletions", "scalings", "updates"
+FAULTS, DELAYS = "faults", "delays"
 SYNC, BEGIN, STALE, CATCH_UP, ARRIVE, EXIT = "sync", "begin a sync", "stale sync", "catch up", "late request", "exit"
 DISCONNECT, RECONNECT = "disconnect", "reconnect"
+TICK = "scheduled time"
+SCHEDULED_TIMES = 2
 A_USER = Task(USER)
-ALL_AWAITED = frozenset((*OWNERS, "pods"))
+ALL_AWAITED = frozenset((*OWNERS, "pods", CLAIMS))
+COLLECTOR_OF_OWNER = Task(collector_of("replicasets"), NAME)
 
 
 class Move(Struct, frozen=True, gc=False):
@@ -97,10 +109,10 @@ class Steps:
         self._fresh, self._wishes = cache(self._fresh_outcomes), cache(self._paid)
 
     def first_objects(self) -> Items:
-        """Return the nodes and the workload, whose pods run if it is going to be updated."""
+        """Return the nodes and the workload, whose pods may run already."""
         workload, items = self.settings.workload, Items()
         status = {"allocatable": CAPACITY, "conditions": READY}
-        requests = [new(workload.resource, NAME, spec=workload.spec(self.settings.replicas))]
+        requests = workload.create(self.settings.replicas)
         for name in [f"node-{number}" for number in range(self.settings.nodes)]:
             # Admission taints a new node as not ready, until a controller has seen that it is.
             requests += [new(NODES, name, "", status=status), send("PATCH", NODES.path("", name), {"spec": {"taints": None}})]
@@ -108,7 +120,9 @@ class Steps:
             effect = self.syncs.sent(items, item_of(request.request()))
             assert effect.changed, effect.exchanges
             items = self._at_first.of(items, effect).items
-        while workload.rolls and (syncs := self.syncs.fresh(items)):
+        if isinstance(workload, CronJob):
+            items = self._at_first.of(items, effect_of((), ((None, make_clock(1)),))).items
+        while workload.is_running and (syncs := self.syncs.fresh(items)):
             items = self._at_first.of(items, syncs[0].effect).items
         return items
 
@@ -139,8 +153,9 @@ class Steps:
         found: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._outcomes(state))
         for delay in state.delays:
             if delay.holder == CURRENT:
-                busy = delay.task  # the scheduler works on one pod at a time
-                found = [each for each in found if each[0].task != busy and not each[0].task.kind == busy.kind == SCHEDULER]
+                found = [each for each in found if not _blocks(delay, each[0].task)]
+        if state.past.idle:
+            found = [each for each in found if each[0].task != state.past.idle]
         return found
 
     def _outcomes(self, state: State) -> Outcomes:
@@ -193,7 +208,8 @@ class Steps:
             *([FORMER] if MANAGER in state.past.former else []),
             *(self.settings.keepers if state.left.faults else ()),
         )
-        for task, collection, items in _missable(state.items, move.effect):
+        has_garbage = isinstance(self.settings.workload, DeletedReplicaSet)
+        for task, collection, items in _missable(state.items, move.effect, has_garbage=has_garbage):
             for holder in holders:
                 is_own = holder == move.holder and task == move.task and collection in awaited
                 is_busy = any(each.holder == holder and each.task == task for each in state.delays)
@@ -222,8 +238,8 @@ class Steps:
         """Whether a stale cache lets a controller change nothing, and all else that it reads stays as it is."""
         if SCALINGS in self.settings.allowed or not delay.collection:
             return False
-        (owner,) = concerned(items, delay.task, delay.task.kind)
-        decides_alone = reductions.decides_alone(delay.collection, owner)
+        owners = concerned(items, delay.task, delay.task.kind)
+        decides_alone = any(reductions.decides_alone(delay.collection, owner) for owner in owners)
         return decides_alone and not self.syncs.stale(items, delay.task, delay.collection, delay.items)
 
     def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
@@ -261,20 +277,16 @@ class Steps:
         return tuple(affordable), shared((*others, *([] if left.delays else [dropped(BEGIN, DELAYS)])))
 
     def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
-        """Return what users and the network of the nodes can do: the name, the budget, and the effect."""
-        workload, replicas = self.settings.workload, self.settings.replicas
-        own, path = workload.own(items).value, workload.resource.path(DEFAULT, NAME)
-        pods = [each for each in of(items, "pods") if is_active(each.value)]
-        requests = [("delete pod", DELETIONS, _deletion(each.name)) for each in pods]
-        if workload.rolls and fields.image(own["spec"]["template"]) != NEW:
-            requests.append(("update", UPDATES, _update(path)))
-        counts = [each for each in (replicas - 1, replicas + 1) if each != own["spec"][workload.size_field]]
-        requests += [("scale", SCALINGS, _scaling(path, workload.size_field, each)) for each in counts]
-        found: list[tuple[str, str | None, Effect]] = [
-            (name, costs, self.syncs.sent(items, request))
-            for name, costs, request in requests
-            if costs == UPDATES or costs in self.settings.allowed
-        ]
+        """Return what users, the clock and the network of the nodes can do: the name, the budget, and the effect."""
+        found: list[tuple[str, str | None, Effect]] = []
+        for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
+            if costs == UPDATES or costs in self.settings.allowed:
+                effect = self.syncs.sent(items, request)
+                if effect.changed:  # A budget may refuse an eviction.
+                    found.append((name, costs, effect))
+        clock = next(iter(of(items, CLOCKS)), None)
+        if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
+            found.append((TICK, UPDATES, effect_of((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
         for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
             outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
             name, costs, change = (RECONNECT, None, (outage, None)) if outage in items else (DISCONNECT, OUTAGES, (None, outage))
@@ -290,19 +302,13 @@ def prefixes(effect: Effect) -> list[tuple[Effect, Items]]:
     return [(effect_of(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
 
 
-@cache
-def _deletion(pod: str) -> Item:
-    return item_of(send("DELETE", PODS.path(DEFAULT, pod)).request())
-
-
-@cache
-def _update(path: str) -> Item:
-    return item_of(send("PATCH", path, {"spec": {"template": template(NEW)}}).request())
-
-
-@cache
-def _scaling(path: str, field: str, count: int) -> Item:
-    return item_of(send("PATCH", path, {"spec": {field: count}}).request())
+def _blocks(delay: Delay, task: Task) -> bool:
+    """Whether a delay of the leader keeps it from a fresh sync of a task."""
+    if task.kind == delay.task.kind == SCHEDULER:
+        return True  # The scheduler works on one pod at a time.
+    if task.kind in COLLECTORS and delay.task.kind in COLLECTORS and not delay.is_in_flight:
+        return True  # All keys of the garbage collector share one graph of owners.
+    return task == delay.task
 
 
 @cache
@@ -328,13 +334,16 @@ def _anonymous(past: Past) -> Past:
 
 
 @lru_cache(1 << 16)
-def _missable(items: Items, effect: Effect) -> list[tuple[Task, str, Items]]:
+def _missable(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[Task, str, Items]]:
     """Return the tasks and collections whose objects an effect changes, each with these objects before."""
-    changed = tuple([one for each in effect.exchanges if each.has_changed for one in (each.before, each.served.after) if one])
+    changes = [(each.before, each.served.after) for each in effect.exchanges if each.has_changed]
+    changed = tuple([one for change in (*changes, *effect.outside) for one in change if one])
     tasks = [Task(each.collection, each.name) for each in items if each.collection in OWNERS]
+    caches = [(task, collection) for task in tasks for collection in OWNERS[task.kind].collections]
+    if has_garbage and tasks:
+        caches.append((COLLECTOR_OF_OWNER, "pods"))
     return [
         (task, collection, concerned(items, task, collection))
-        for task in tasks
-        for collection in OWNERS[task.kind].collections
+        for task, collection in caches
         if concerned(changed, task, collection)
     ]

@@ -14,19 +14,25 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import components, reductions, scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover.aliases import Aliases
 from kubeproof.conformance.systems.kubernetes.model.failover.components import OPTIONS, PLACED, UNREACHABLE, End, Reply, Select
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS, OWNERS, collector_of
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask, Dialogue
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange, applied, effect_of
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OUTAGES, TOKEN, Item, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.server import Api, Served
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OWNERS, of
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, CONTAINERS, OUTAGES, TOKEN, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.view import Index, Key
-from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
+from kubeproof.impl.controllers import volume_protection
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.garbage_collector import Item as Collected
+from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
+from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.node.bugs import Bugs as NodeBugs
 
@@ -79,6 +85,7 @@ class Syncs:
         self._exchange, self._of_tasks, self._of_nodes = cache(self._exchanged), cache(self._all), cache(self._on_nodes)
         self._with_cache = lru_cache(1 << 18)(self._stale)
         self._removal, self.failed = cache(self._emptied), cache(self._failed)
+        self._is_done = cache(self._has_no_work)
 
     def fresh(self, items: Items) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date."""
@@ -88,8 +95,27 @@ class Syncs:
         """Return the syncs of a task that has older states of its objects in one collection."""
         return self._with_cache(scopes.of_workloads(items), task, collection, cached)
 
+    def is_done(self, items: Items, task: Task) -> bool:
+        """Whether a fresh sync of a workload's controller changes nothing, and does not requeue its key."""
+        return self._is_done(scopes.of_workloads(items), task)
+
+    def make_controller(self, kind: str) -> Controller:
+        """Return the controller of kube-controller-manager that has tasks of this kind, with the flaws of the release."""
+        bugs = self._bugs.of(AS_RELEASED)
+        if kind in OWNERS:
+            return OWNERS[kind].controller(bugs, self._bugs.fixes)
+        if kind in COLLECTORS:
+            return garbage_collector(bugs)
+        if kind == NODE_MONITOR:
+            return node_lifecycle(OPTIONS, bugs)
+        if kind == EVICTION:
+            return taint_eviction(bugs)
+        return {RELEASE: JOB, CLAIM_PROTECTION: volume_protection.CLAIM_PROTECTION}[kind]
+
     def sent(self, items: Items, request: Item) -> Effect:
         """Return the effect of a single request."""
+        if request.value["url"].endswith(EVICTION_PATH):
+            return self._evict(items, request)
         return effect_of((self.served(items, request),))
 
     def served(self, items: Items, request: Item) -> Exchange:
@@ -100,6 +126,16 @@ class Syncs:
         """Return the syncs by which kubelets remove the pods that are leaving."""
         pods = filter(shortcuts.is_leaving, items)
         return tuple([each for pod in pods for each in self._removal(scopes.of_node(items, pod.node), pod)])
+
+    def _evict(self, items: Items, request: Item) -> Effect:
+        pod = _by_key(items)[request.key]
+        (budget,) = of(items, BUDGETS)
+        served, charged = self._api.evict(request, pod, budget)
+        return effect_of((Exchange(request, pod, served),), () if charged is budget else ((budget, charged),))
+
+    def _has_no_work(self, items: Items, task: Task) -> bool:
+        sync, end = self._run_to_end(items, task, _Reader(_by_collection(items)))
+        return sync is None and not end.is_requeued
 
     def _emptied(self, items: Items, pod: Item) -> tuple[Effect, ...]:
         """Return the syncs of a pod after which its node has nothing left; none if its kubelet does not get there."""
@@ -143,6 +179,9 @@ class Syncs:
 
     def _run(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> Sync | None:
         """Return a sync, or None if it changes nothing."""
+        return self._run_to_end(items, task, reader, lost)[0]
+
+    def _run_to_end(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> tuple[Sync | None, End]:
         exchanges: list[Exchange] = []
         stored, written = _by_key(items), dict[str, Item | None]()
 
@@ -151,6 +190,8 @@ class Syncs:
                 return reader.answer(question)
             key = question.key
             before = written[key] if key in written else stored.get(key)
+            if before is not None and question.value["method"] == "DELETE":
+                question = reader.note_target(question, before)
             exchange, reply = self._exchange(question, before, len(exchanges))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
@@ -166,8 +207,8 @@ class Syncs:
             before = stored.get(f"{CONTAINERS}/{task.node}/{task.name}")
             outside = () if before is end.containers else ((before, end.containers),)
         if lost is None and not outside and not written:
-            return None
-        return Sync(task, effect_of(tuple(exchanges), outside), end.awaited)
+            return None, end
+        return Sync(task, effect_of(tuple(exchanges), outside), end.awaited), end
 
     def _exchanged(self, request: Item, before: Item | None, number: int) -> tuple[Exchange, Reply]:
         """Serve the request of a sync that has this number."""
@@ -181,22 +222,25 @@ class Syncs:
         return aliases.run(self._anonymous(Task(task.kind, name, node)), ask)
 
     def _function(self, task: Task) -> Callable[[Ask], End]:
-        of_controllers, of_clients = self._bugs.of(ControllerBugs()), self._bugs.of(ClientBugs())
         if task.kind == SCHEDULER:
             return partial(components.schedule, task.name, task.node)
         if task.kind == KUBELET:
             return partial(components.sync_pod, self._bugs.of(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
             return partial(components.report_node, task.node)
+        controller = self.make_controller(task.kind)
         if task.kind == NODE_MONITOR:
-            return partial(components.monitor_nodes, node_lifecycle(OPTIONS, of_controllers))
-        if task.kind == RELEASE:
-            return partial(components.reconcile, JOB, of_clients, ("pod", Key(DEFAULT, task.name)))
-        if task.kind == EVICTION:
-            controller = taint_eviction(of_controllers)
-        else:
-            controller = OWNERS[task.kind].controller(of_controllers, self._bugs.fixes)
-        return partial(components.reconcile, controller, of_clients, Key(DEFAULT, task.name))
+            return partial(components.monitor_nodes, controller)
+        has_timeouts = task.kind not in OWNERS or OWNERS[task.kind].has_timeouts
+        return partial(components.reconcile, controller, self._bugs.of(ClientBugs()), _key_of(task), has_timeouts=has_timeouts)
+
+
+def _key_of(task: Task) -> Hashable:
+    """Return the key that a task has in the queue of its controller."""
+    key = Key(DEFAULT, task.name)
+    if task.kind in COLLECTORS:
+        return Collected(COLLECTORS[task.kind], key)
+    return ("pod", key) if task.kind == RELEASE else key
 
 
 class _Reader:
@@ -209,6 +253,13 @@ class _Reader:
         """Return a reader whose lists begin with the pods that have these uids."""
         pods = sorted(self.collections.get("pods", ()), key=lambda each: each.uid not in uids)
         return _Reader(self.collections | {"pods": tuple(pods)})
+
+    def note_target(self, request: Item, stored: Item) -> Item:
+        """Return a request with the uid of the cached object for which it was made, if the stored one has replaced that."""
+        for cached in self.collections.get(stored.collection, ()):
+            if cached.key == stored.key and cached.uid != stored.uid:
+                return Item.of(request.value | {"about": cached.uid})
+        return request
 
     def answer(self, question: Select | str) -> Hashable:
         if isinstance(question, Select):
@@ -245,6 +296,17 @@ def _indexed(item: Item, index: Index) -> frozenset[Hashable]:
 def _workload_tasks(items: Items) -> Iterator[Task]:
     yield from (Task(each.collection, each.name) for each in items if each.collection in OWNERS)
     yield from (Task(RELEASE, each.name) for each in of(items, "pods") if is_tracked(each.value))
+    yield from (Task(collector_of(each.collection), each.name) for each in _find_garbage(items))
+    yield from (Task(CLAIM_PROTECTION, each.name) for each in of(items, CLAIMS) if is_deleted(each.value))
+
+
+def _find_garbage(items: Items) -> Iterator[Item]:
+    """Yield the objects that concern the garbage collector: an owner that is being deleted, and what has no live owner."""
+    alive = {each.uid for each in items if collector_of(each.collection) not in COLLECTORS or not is_deleted(each.value)}
+    for item in items:
+        is_deleted_owner = item.collection == "replicasets" and item.uid not in alive
+        if is_deleted_owner or (item.owner and item.owner not in alive):
+            yield item
 
 
 def _cluster_tasks(items: Items) -> Iterator[Task]:
@@ -271,13 +333,16 @@ def is_healthy(node: Item) -> bool:
 @lru_cache(1 << 16)
 def concerned(items: Items, task: Task, collection: str) -> Items:
     """Return the objects in a collection on which a workload's controller acts for a key."""
-    return tuple(filter(reductions.matters_in_a_cache, _owned(items, task, collection)))
+    owned = _owned(items, task, collection)
+    return tuple(filter(reductions.matters_in_a_cache, owned)) if task.kind == "replicasets" else owned
 
 
 def _owned(items: Items, task: Task, collection: str) -> Items:
-    """Return the owner that a key names, or what it owns."""
+    """Return the owner that a key names, or what it owns. The one budget covers all pods, and all claims have one StatefulSet."""
     if collection == task.kind:
         return tuple([each for each in items if each.collection == collection and each.name == task.name])
+    if task.kind == BUDGETS or collection == CLAIMS:
+        return tuple(of(items, collection))
     return tuple([each for each in items if each.collection == collection and each.owner.partition(":")[2] == task.name])
 
 

@@ -12,12 +12,23 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.history import record
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, UPDATES, Move, Settings, Steps
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, Move, Settings, Steps
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
+from kubeproof.conformance.systems.kubernetes.model.failover.users import UPDATES
+from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import WorkQueue
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
+    DELETE,
+    NAME,
+    RETENTION_POLICIES,
+    WORKLOADS,
+    StatefulSetWithClaims,
+    Workload,
+)
 from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
@@ -38,6 +49,9 @@ class Cluster:
         self._steps, self._faults, self._left = steps, faults, left
         self.settings, self.fault = steps.settings, faults.fault
         self._last: tuple[State | None, list[Move]] = None, []
+        # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
+        has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
+        self._queue = WorkQueue(steps.syncs, Task("statefulsets", NAME)) if has_claims else None
 
     @cached_property
     def _first(self) -> State:
@@ -51,7 +65,9 @@ class Cluster:
         """Return all that can happen in a state."""
         last, moves = self._last
         if state is not last:
-            moves = [*self._steps.moves(state), *self._faults.moves(state)]
+            moves = [record(self.settings.workload, each) for each in (*self._steps.moves(state), *self._faults.moves(state))]
+            if self._queue is not None:
+                moves = [*self._queue.track(state, moves)]
             self._last = state, moves
         return moves
 
@@ -89,14 +105,21 @@ def model(
     delays: int = 1,
     outages: int = 0,
     fixes: str = "",
+    when_scaled: str = DELETE,
 ) -> Model:
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
     on = Bugs(bugs, fixes)
-    if replicas + bool(scalings) > nodes:
-        problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
-        raise InvalidInput("size.replicas", None, problem)
+    chosen = _choose_workload(workload or "replicaset", when_scaled, scalings)
+    replicas = max(replicas, chosen.replicas_min)
+    deletions = max(deletions, chosen.deletions_min)
+    scalings = max(scalings, chosen.scalings_min)
     pods = replicas + bool(scalings)
+    if pods > nodes:
+        problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
+        if chosen.replicas_min > 1 or chosen.scalings_min:
+            problem += f"; workload={workload} needs nodes={pods} here"
+        raise InvalidInput("size.replicas", None, problem)
     lag = max(lag, pods) if lag else pods + 1
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
     has_informers = not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
@@ -117,8 +140,10 @@ def model(
     may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
     keepers = (*([BACKUP] if may_restore else []), *([REPLICA] if _goes_back(on.of(ClientBugs()), fault, masters) else []))
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    steps = Steps(Settings(WORKLOADS[workload], nodes, replicas, lag, symmetry, keepers, allowed, fault in WITH_SHORTCUTS), on)
-    cluster, properties = Cluster(steps, Faults(steps, fault, masters, etcd), left), Properties(WORKLOADS[workload], replicas)
+    has_shortcuts = fault in WITH_SHORTCUTS and chosen.allows_shortcuts
+    steps = Steps(Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts), on)
+    cluster = Cluster(steps, Faults(steps, fault, masters, etcd), left)
+    properties = Properties(steps, on.fixes)
     may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
     budgets = (*left._fields, UPDATES)
     return Model(
@@ -132,14 +157,32 @@ def model(
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_of_nodes and not outages else {},
         preventions=preventions(fault, faults, etcd),
+        not_guaranteed=properties.exceptions(),
         describe=describe,
         narrate=partial(narrate, cluster.moves, masters, etcd, fault),
         is_whole=True,
     )
 
 
-vars(model)["choices"] = {"fault": of_faults.NAMES, "workload": ("", *WORKLOADS), "etcd": of_faults.TOPOLOGIES}
+vars(model)["choices"] = {
+    "fault": of_faults.NAMES,
+    "workload": ("", *WORKLOADS),
+    "etcd": of_faults.TOPOLOGIES,
+    "when_scaled": RETENTION_POLICIES,
+}
 vars(model)["may_be_zero"] = (DELAYS,)
+
+
+def _choose_workload(name: str, when_scaled: str, scalings: int) -> Workload:
+    """Return the workload of this name. Raises InvalidInput for a setting that it does not have."""
+    workload = WORKLOADS[name]
+    if scalings and not workload.size_field:
+        raise InvalidInput("size.scalings", None, f"expected 0 with workload={name}, which has no size, got {scalings}")
+    if when_scaled == DELETE:
+        return workload
+    if not isinstance(workload, StatefulSetWithClaims):
+        raise InvalidInput("options.when_scaled", None, f"expected it only with workload=statefulset-claims, got workload={name}")
+    return StatefulSetWithClaims(when_scaled)
 
 
 def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:

@@ -1,41 +1,229 @@
-"""The workloads that can be explored: their objects, their controllers, and what it means that one has converged."""
+"""The workloads that can be explored: their objects, what users do to them, and what it means that one has converged."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.model.api import Sent
+from kubeproof.conformance.systems.kubernetes.model.failover import users
 from kubeproof.conformance.systems.kubernetes.model.failover.components import container
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, OLD, Item, Items
-from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OLD, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, new
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.impl.client.controller import Controller
-from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, REPLICA_SETS, STATEFUL_SETS, Object, Resource
-from kubeproof.impl.controllers.bugs import Bugs
-from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.client.requests import (
+    CRON_JOBS,
+    DEPLOYMENTS,
+    JOBS,
+    POD_DISRUPTION_BUDGETS,
+    REPLICA_SETS,
+    STATEFUL_SETS,
+    Object,
+    Resource,
+)
 from kubeproof.impl.controllers.deployment_status import NO_DEADLINE
-from kubeproof.impl.controllers.fixes import Fixes
-from kubeproof.impl.controllers.job import JOB, is_finished
+from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import is_active, is_deleted, is_ready
-from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.impl.controllers.stateful_set import stateful_set
 
 NAME = "web"
+DELETE, RETAIN = RETENTION_POLICIES = "Delete", "Retain"
+ORPHAN, FOREGROUND = "Orphan", "Foreground"
 
 
-class Owner(NamedTuple):
-    """The controller of a kind, and the collections in which its cache can be stale to any effect."""
+class Workload:
+    """An object that has just been created, and whose pods users delete. They may also scale it."""
 
-    controller: Callable[[Bugs, Fixes], Controller]
-    collections: tuple[str, ...]
+    resource: Resource
+    size_field = "replicas"
+    """The field that users scale; "" if there is none."""
+    is_running = False
+    """Whether its pods run in the first state."""
+    replicas_min = 1
+    deletions_min = 0
+    scalings_min = 0
+    allows_shortcuts = True
+    """Whether nothing depends on its terminating pods, or on the absence of a pod, as shortcuts.py assumes."""
+
+    @property
+    def path(self) -> str:
+        """The path of its object."""
+        return self.resource.path(DEFAULT, NAME)
+
+    def spec(self, replicas: int) -> Object:
+        """Return the spec of its object."""
+        return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": template(OLD)}
+
+    def create(self, replicas: int) -> list[Sent]:
+        """Return the requests that create its objects."""
+        return [new(self.resource, NAME, spec=self.spec(replicas))]
+
+    def own(self, items: Items) -> Item:
+        """Return its object, which must exist."""
+        return next(each for each in items if each.collection == self.resource.plural)
+
+    def operate(self, items: Items, replicas: int) -> Iterator[Operation]:
+        """Yield what users can do, whatever their budgets are. Runs name a step by its position in this order."""
+        yield from map(self._remove, [each.name for each in of(items, "pods") if is_active(each.value)])
+        for own in of(items, self.resource.plural):
+            yield from self._change(own.value)
+            if self.size_field:
+                sizes = self._next_sizes(own.value["spec"][self.size_field], replicas)
+                yield from [users.scale(self.path, self.size_field, size) for size in sizes]
+
+    def has_converged(self, items: Items) -> bool:
+        """Whether exactly the requested pods run, with the requested image."""
+        spec = self.own(items).value["spec"]
+        pods = [each.value for each in of(items, "pods")]
+        active = [each for each in pods if is_active(each)]
+        return (
+            len(active) == spec["replicas"]
+            and all(is_ready(each) and fields.image(each) == fields.image(spec["template"]) for each in active)
+            and {each.uid for each in running_containers(items)} == {each["metadata"]["uid"] for each in active}
+            and not any(map(is_deleted, pods))
+        )
+
+    def _remove(self, pod: str) -> Operation:
+        return users.delete_pod(pod)
+
+    def _change(self, _own: Object) -> list[Operation]:
+        return []
+
+    def _next_sizes(self, size: int, replicas: int) -> list[int]:
+        return [each for each in (replicas - 1, replicas + 1) if each != size]
 
 
-OWNERS: Mapping[str, Owner] = {
-    "replicasets": Owner(lambda bugs, _: replica_set(bugs), ("replicasets", "pods")),
-    "deployments": Owner(lambda *_: DEPLOYMENT, ("deployments", "replicasets")),
-    "statefulsets": Owner(stateful_set, ("statefulsets", "pods", "controllerrevisions")),
-    "jobs": Owner(lambda *_: JOB, ("jobs", "pods")),
+class ReplicaSet(Workload):
+    """A new ReplicaSet."""
+
+    resource = REPLICA_SETS
+
+
+class _Rollout(Workload):
+    """A running workload whose image a user changes."""
+
+    is_running = True
+
+    def _change(self, own: Object) -> list[Operation]:
+        return [] if fields.image(own["spec"]["template"]) == NEW else [users.update(self.path, template(NEW))]
+
+
+class Deployment(_Rollout):
+    """The rolling update of a Deployment."""
+
+    resource = DEPLOYMENTS
+
+    def spec(self, replicas: int) -> Object:
+        # Without maxUnavailable, a rollout in a full cluster could never start.
+        strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
+        return super().spec(replicas) | {"strategy": strategy, "progressDeadlineSeconds": NO_DEADLINE}
+
+
+class StatefulSet(_Rollout):
+    """The rolling update of a StatefulSet."""
+
+    resource = STATEFUL_SETS
+
+    def spec(self, replicas: int) -> Object:
+        return super().spec(replicas) | {"serviceName": NAME}
+
+
+class StatefulSetWithClaims(Workload):
+    """A running StatefulSet with a claim for each pod. A user scales it by one pod in either direction, and back."""
+
+    resource = STATEFUL_SETS
+    is_running = True
+    scalings_min = 2
+
+    def __init__(self, when_scaled: str) -> None:
+        self.when_scaled = when_scaled
+
+    def spec(self, replicas: int) -> Object:
+        storage = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        return super().spec(replicas) | {
+            "serviceName": NAME,
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": storage}],
+            "persistentVolumeClaimRetentionPolicy": {"whenScaled": self.when_scaled},
+        }
+
+    def _next_sizes(self, size: int, replicas: int) -> list[int]:
+        return [size - 1, size + 1] if size == replicas else [replicas]
+
+
+class Job(Workload):
+    """A new Job, all of whose pods run in parallel."""
+
+    resource = JOBS
+    size_field = "parallelism"
+
+    def spec(self, replicas: int) -> Object:
+        pod = template(OLD, restartPolicy="Never")
+        return {"completions": replicas, "parallelism": replicas, "backoffLimit": 1, "template": pod}
+
+    def has_converged(self, items: Items) -> bool:
+        """Whether there are Jobs, and all have finished and counted their pods."""
+        jobs = [each.value for each in of(items, "jobs")]
+        is_counted = not any(is_tracked(each.value) for each in of(items, "pods"))
+        return bool(jobs) and all(map(is_finished, jobs)) and is_counted and not running_containers(items)
+
+
+class CronJob(Job):
+    """A CronJob that forbids concurrent Jobs, at two scheduled times."""
+
+    resource = CRON_JOBS
+    size_field = ""
+
+    def spec(self, replicas: int) -> Object:
+        return {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": super().spec(replicas)}}
+
+
+class BudgetedReplicaSet(ReplicaSet):
+    """A running ReplicaSet whose PodDisruptionBudget lets one pod be unavailable. Users evict pods instead of deleting them."""
+
+    is_running = True
+    replicas_min = 2
+    deletions_min = 2
+    allows_shortcuts = False
+
+    def create(self, replicas: int) -> list[Sent]:
+        budget = {"minAvailable": replicas - 1, "selector": {"matchLabels": LABELS}}
+        return [*super().create(replicas), new(POD_DISRUPTION_BUDGETS, NAME, spec=budget)]
+
+    def _remove(self, pod: str) -> Operation:
+        return users.evict_pod(pod)
+
+
+class DeletedReplicaSet(ReplicaSet):
+    """A new ReplicaSet that a user deletes with a propagation policy."""
+
+    allows_shortcuts = False
+
+    def __init__(self, policy: str) -> None:
+        self.policy = policy
+
+    def has_converged(self, items: Items) -> bool:
+        """Whether a deletion, once requested, has left only orphans and their containers."""
+        if owners := of(items, self.resource.plural):
+            return not is_deleted(owners[0].value) and super().has_converged(items)
+        pods = of(items, "pods")
+        has_garbage = any(each.owner or is_deleted(each.value) for each in pods)
+        return not has_garbage and {each.uid for each in running_containers(items)} <= {each.uid for each in pods}
+
+    def _change(self, own: Object) -> list[Operation]:
+        return [] if is_deleted(own) else [users.delete_owner(self.path, self.policy)]
+
+
+WORKLOADS: Mapping[str, Workload] = {
+    "replicaset": ReplicaSet(),
+    "deployment": Deployment(),
+    "statefulset": StatefulSet(),
+    "job": Job(),
+    "statefulset-claims": StatefulSetWithClaims(DELETE),
+    "cronjob": CronJob(),
+    "disruption-budget": BudgetedReplicaSet(),
+    "orphan-deletion": DeletedReplicaSet(ORPHAN),
+    "foreground-deletion": DeletedReplicaSet(FOREGROUND),
 }
 
 
@@ -45,54 +233,6 @@ def template(image: str, **spec: Any) -> Object:
         "metadata": {"labels": LABELS},
         "spec": {"containers": [container(image)], "automountServiceAccountToken": False} | spec,
     }
-
-
-class Workload(NamedTuple):
-    """A kind of workload. `size_field` is the field that users scale.
-
-    If it `rolls`, its pods run at the start, and a user changes their image. Otherwise it has just been created.
-    """
-
-    resource: Resource
-    spec: Callable[[int], Object]
-    rolls: bool = False
-    size_field: str = "replicas"
-
-    def own(self, items: Items) -> Item:
-        """Return the object of the workload."""
-        return next(each for each in items if each.collection == self.resource.plural)
-
-    def has_converged(self, items: Items) -> bool:
-        """Whether exactly the requested pods run, with the requested image; or whether the Job has finished."""
-        own, pods = self.own(items).value, [each.value for each in of(items, "pods")]
-        running = {each.uid for each in running_containers(items)}
-        if self.resource == JOBS:
-            return is_finished(own) and not running and not any(map(is_tracked, pods))
-        active = [each for each in pods if is_active(each)]
-        return (
-            len(active) == own["spec"]["replicas"]
-            and all(is_ready(each) and fields.image(each) == fields.image(own["spec"]["template"]) for each in active)
-            and running == {each["metadata"]["uid"] for each in active}
-            and not any(map(is_deleted, pods))
-        )
-
-
-def _replicated(replicas: int, **spec: Any) -> Object:
-    return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": template(OLD), **spec}
-
-
-def _job(pods: int) -> Object:
-    return {"completions": pods, "parallelism": pods, "backoffLimit": 1, "template": template(OLD, restartPolicy="Never")}
-
-
-ROLLING = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
-"""Without maxUnavailable, a rollout in a full cluster could never start."""
-WORKLOADS: Mapping[str, Workload] = {
-    "replicaset": Workload(REPLICA_SETS, _replicated),
-    "deployment": Workload(DEPLOYMENTS, lambda n: _replicated(n, strategy=ROLLING, progressDeadlineSeconds=NO_DEADLINE), True),
-    "statefulset": Workload(STATEFUL_SETS, lambda n: _replicated(n, serviceName=NAME), True),
-    "job": Workload(JOBS, _job, size_field="parallelism"),
-}
 
 
 def of(items: Iterable[Item], collection: str) -> list[Item]:

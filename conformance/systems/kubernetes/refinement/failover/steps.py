@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import REPLICA, State, renamed_state
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Explained
 
@@ -78,7 +78,7 @@ def other_writers(cluster: Cluster) -> list[str]:
 
 def beyond(cluster: Cluster, workload: str, *moves: str) -> list[str]:
     """Name what a specification of one workload does not cover, which lacks some moves."""
-    if cluster.settings.workload.resource.plural != f"{workload}s":
+    if cluster.settings.workload is not WORKLOADS[workload]:
         return [f"other workloads than {workload}"]
     return other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
 

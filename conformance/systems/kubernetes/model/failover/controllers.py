@@ -1,0 +1,51 @@
+"""The controllers that act on workloads, by the `kind` of their tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS
+from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.cron_job import cron_job
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.disruption import DISRUPTION
+from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.stateful_set import stateful_set
+
+
+class Owner(NamedTuple):
+    """The controller of a kind, and the collections in which its cache can be stale to any effect.
+
+    If it `has_timeouts`, these are assumed to have expired whenever that changes an object.
+    """
+
+    controller: Callable[[Bugs, Fixes], Controller]
+    collections: tuple[str, ...]
+    has_timeouts: bool = True
+
+
+OWNERS: Mapping[str, Owner] = {
+    "replicasets": Owner(lambda bugs, _: replica_set(bugs), ("replicasets", "pods")),
+    "deployments": Owner(lambda *_: DEPLOYMENT, ("deployments", "replicasets")),
+    "statefulsets": Owner(stateful_set, ("statefulsets", "pods", "controllerrevisions", CLAIMS)),
+    "jobs": Owner(lambda *_: JOB, ("jobs", "pods")),
+    # A scheduled time is a step of its own.
+    "cronjobs": Owner(lambda _, fixes: cron_job(DEFAULT.time_zones, fixes), ("cronjobs", "jobs"), has_timeouts=False),
+    # A watch lags for less than the two minutes after which this controller forgets an eviction.
+    BUDGETS: Owner(lambda *_: DISRUPTION, (BUDGETS, "pods"), has_timeouts=False),
+}
+CLAIM_PROTECTION = "claim protection"
+
+
+def collector_of(collection: str) -> str:
+    """Return the kind of the garbage collector's tasks about the objects of a collection."""
+    return f"garbage collector of {collection}"
+
+
+COLLECTORS = {collector_of(each.plural): each for each in (PODS, REPLICA_SETS, PERSISTENT_VOLUME_CLAIMS)}

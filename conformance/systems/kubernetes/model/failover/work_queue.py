@@ -1,0 +1,75 @@
+"""Whether the key of a controller is in its work queue.
+
+Elsewhere the model lets a controller sync at any time, which assumes that each change that gives it work also queues its key.
+Here the controller's own event handlers decide that, so a lost wake-up is found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import cache
+
+from msgspec.structs import replace
+
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, effect_of
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Syncs, Task
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.impl.client.controller import Change
+from kubeproof.impl.client.view import Key, View
+
+RESYNC = "resync"
+_TAKEOVERS = faults.CRASH, faults.PAUSE, faults.PARTITION, faults.MACHINE, faults.REPLACE
+
+
+class WorkQueue:
+    """Tracks one task of the leader. It is `idle` in a state if it has work, and no event has queued its key."""
+
+    def __init__(self, syncs: Syncs, task: Task) -> None:
+        self._syncs = syncs
+        self._task = task
+        self._watches = {each.resource.plural: each for each in syncs.make_controller(task.kind).watches}
+        self._is_queued_by = cache(self._notify)
+
+    def track(self, state: State, moves: Iterable[Move]) -> Iterator[Move]:
+        """Yield the moves of a state, with what they do to the queue."""
+        for move in moves:
+            if move.effect is None:
+                yield move
+            elif self._is_queued_by(move.effect) or _restarts_manager(move):
+                yield _with_idle(move, None) if state.past.idle else move
+            else:
+                # The key may still be in the queue for an earlier event, so both are possible.
+                yield move
+                if not state.past.idle and self._misses_work(state, move.after):
+                    yield _with_idle(move, self._task)
+        if state.past.idle:
+            yield _with_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, effect_of()), None)
+
+    def _misses_work(self, before: State, after: State) -> bool:
+        """Whether a sync before a move would have been the last one, although there is work after it."""
+        if any(each.holder == CURRENT and each.task == self._task for each in (*before.delays, *after.delays)):
+            return False
+        return self._syncs.is_done(before.items, self._task) and not self._syncs.is_done(after.items, self._task)
+
+    def _notify(self, effect: Effect) -> bool:
+        """Pass the writes of an effect to the event handlers, and return whether they queue the key."""
+        for write in effect.exchanges:
+            watch = self._watches.get(write.request.key.partition("/")[0])
+            if watch is None or not write.has_changed:
+                continue
+            old, new = [each.value if each else None for each in (write.before, write.served.after)]
+            if Key(DEFAULT, self._task.name) in watch.keys(View(), Change(watch.resource, old, new)):
+                return True
+        return False
+
+
+def _restarts_manager(move: Move) -> bool:
+    """Whether a new leader lists all objects, which queues all keys."""
+    return move.name == faults.RESTORE or (move.name in _TAKEOVERS and move.task.process == MANAGER)
+
+
+def _with_idle(move: Move, task: Task | None) -> Move:
+    return replace(move, after=replace(move.after, past=move.after.past._replace(idle=task)))
