@@ -11,11 +11,11 @@ from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.hazards import Hazard
-from kubeproof.conformance.operators.ledger import Case, Pass, Status
+from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Finding, happened
 from kubeproof.conformance.operators.plan import Plan, read_hazards
-from kubeproof.conformance.operators.tester import Outcome
+from kubeproof.conformance.operators.tester import Comparison, Outcome
 from kubeproof.conformance.run.limits import Limits
 
 HAZARDS = Path(__file__).with_name("hazards.yaml")
@@ -40,6 +40,7 @@ class ComponentCampaign(Campaign):
         self.name = name
         self.subject = subject
         self.hazards = {name: hazard for name, hazard in read_known_hazards(plan).items() if name not in subject.forbidden}
+        self.comparisons: dict[Case, Comparison] = {}
         self.timer_s = get_batching_s(plan.replaces)
         tester = ComponentTester(_make_operator(plan, subject), plan.invariants, plan.accepted, has_pairs=options.has_pairs)
         super().__init__(plan, tester, options, limits)
@@ -58,6 +59,11 @@ class ComponentCampaign(Campaign):
         if subject.command != (subject.component.executable,):
             words += ["--", *subject.command]
         return words
+
+    def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
+        if outcome.comparison:
+            self.comparisons[entry.case] = outcome.comparison
+        super()._decide(entry, outcome, is_replay=is_replay)
 
     def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         record = outcome.record

@@ -12,6 +12,7 @@ from typing import Any
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
 from kubeproof.conformance.conform.components import VERSION, Component
+from kubeproof.conformance.conform.differences import OF_STATUS
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.hazards import Hazard
@@ -39,6 +40,7 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
         "component": subject.component.name,
         "version": _find_version(campaign),
         "hazards": hazards,
+        "differences": _list_differences(campaign),
         "table": _tabulate(campaign),
         **_decide_properties(campaign, result),
     }
@@ -96,13 +98,32 @@ def _get_hazards(entry: Entry) -> list[str]:
     return [*entry.passed.hazards] if entry.passed else []
 
 
+def _list_differences(campaign: ComponentCampaign) -> list[dict[str, Any]]:
+    """Each difference from the reference with its tests. Those that change a verdict come first, and those of a status last."""
+    tests: dict[str, list[str]] = {}
+    decisive: set[str] = set()
+    for case in campaign.ledger.entries:
+        if comparison := campaign.comparisons.get(case):
+            for text in comparison.differences:
+                tests.setdefault(text, []).append(str(case))
+            if not comparison.agrees:
+                decisive.add(comparison.differences[0])
+    return [
+        {"message": f"{text} ({counted(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", "faults": tests[text]}
+        for text in sorted(tests, key=lambda text: (text not in decisive, text.startswith(OF_STATUS)))
+    ]
+
+
 def _tabulate(campaign: ComponentCampaign) -> list[dict[str, Any]]:
     """A row for each kind of fault."""
     rows: dict[str, Counter[str]] = {}
     for entry in campaign.ledger.having(*DECIDED):
-        row = rows.setdefault(entry.case.kinds, Counter(tests=0, hold=0, hazards=0, failed=0))
+        row = rows.setdefault(entry.case.kinds, Counter(tests=0, hold=0, hazards=0, failed=0, compared=0, agree=0))
         row["tests"] += 1
         row["failed" if entry.failure else "hazards" if _get_hazards(entry) else "hold"] += 1
+        if comparison := campaign.comparisons.get(entry.case):
+            row["compared"] += 1
+            row["agree"] += comparison.agrees
     return [{"fault": kinds, **row} for kinds, row in rows.items()]
 
 

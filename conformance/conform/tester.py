@@ -1,15 +1,20 @@
-"""The work of one worker: runs a test on the real component, and applies the oracles that need all its writes."""
+"""The work of one worker: runs a test on the real component and on the reference, and applies the oracles."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from heapq import merge
 
+from kubeproof.conformance.conform.differences import differences
+from kubeproof.conformance.conform.reference import reference_command
+from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators import properties
+from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.groups import describe_write
+from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
-from kubeproof.conformance.operators.oracles import Finding, ending_of, invariant, of_rules
-from kubeproof.conformance.operators.tester import InvariantJudge, Outcome, Task, Tester
+from kubeproof.conformance.operators.oracles import Finding, ending_of, happened, invariant, of_rules
+from kubeproof.conformance.operators.tester import Comparison, InvariantJudge, Outcome, Task, Tester
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -22,12 +27,37 @@ class ComponentTester(Tester):
     """Runs the tasks of a controller manager or scheduler."""
 
     def __call__(self, task: Task) -> Outcome:
-        harness = self._get_harness(self.operator)
+        outcome = self._run(self.operator, task)
+        record = outcome.record
+        if task.last is not None or happened(record) != task.test.faults or is_starved(record):
+            return outcome
+        return outcome._replace(followers=self._find_followers(record), comparison=self._compare(task, outcome))
+
+    def _run(self, operator: Operator, task: Task) -> Outcome:
+        harness = self._get_harness(operator)
         judge = _Judge(self.invariants, harness.objects, task)
         record = harness.run(task.test, judge)
         judge.check_states(record)
-        record = record._replace(timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)))
-        return Outcome(record, judge.broken, followers=self._find_followers(record))
+        refinement = check_refinement(harness.objects, record.writes, operator.replaces)
+        record = record._replace(
+            timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)),
+            checked_rules=record.checked_rules | refinement.checked,
+            unchecked_rules={**record.unchecked_rules, **refinement.unchecked},
+            violated_rules={**record.violated_rules, **refinement.violated},
+        )
+        return Outcome(record, judge.broken)
+
+    def _compare(self, task: Task, real: Outcome) -> Comparison | None:
+        """Run the test on the reference. Returns None if that has no write at which the fault happens."""
+        operator = self.operator._replace(command=reference_command(self.operator.replaces, real.record.stale_lists))
+        twin = self._run(operator, task._replace(test=task.test._replace(startup=frozenset())))
+        if happened(twin.record) != task.test.faults:
+            return None
+        violated, of_twin = ({finding.property for finding in list_findings(each.record, each.broken)} for each in (real, twin))
+        found = [f"only the component violates {name}" for name in sorted(violated - of_twin)]
+        found += [f"only the reference violates {name}" for name in sorted(of_twin - violated)]
+        found += differences(real.record, twin.record, self._get_harness(operator).objects)
+        return Comparison(bool(violated) == bool(of_twin), found)
 
 
 class _Judge(InvariantJudge):

@@ -46,6 +46,13 @@ class Task(NamedTuple):
     last: int | None = None
 
 
+class Comparison(NamedTuple):
+    """How a test has gone on the reference: whether it has the same verdict, and what differs."""
+
+    agrees: bool
+    differences: Sequence[str]
+
+
 class Outcome(NamedTuple):
     """A test that has run.
 
@@ -59,6 +66,7 @@ class Outcome(NamedTuple):
     is_clean: bool = False
     notes: Sequence[str] = ()
     followers: Sequence[tuple[int, Fault]] = ()
+    comparison: Comparison | None = None
 
 
 class Tester:
