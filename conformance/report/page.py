@@ -16,6 +16,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from kubeproof.conformance.report.hazards import hazards_of, summary_of
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
 from kubeproof.conformance.report.results import in_time_order, label_of, title_of
+from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -46,6 +47,8 @@ class Section(NamedTuple):
     """The diagram's data as JSON; "" without a diagram."""
     source: str
     """The Run that the diagram shows."""
+    sequence: Diagram | None = None
+    """What is drawn instead for a Run of a failover."""
 
 
 class Proofs(NamedTuple):
@@ -90,6 +93,8 @@ def section(result: Result) -> Section:
     if has_facts and causes:
         line = cast(int, causes[-1])
     history = _read(path, line, has_facts=has_facts) if path else None
+    if history and (sequence := draw_sequence(history)):
+        return Section(result, figures, evidence, "", path, sequence)
     if history and details.get("counterexample"):
         line = history.lines[-1]
     data = "" if history is None else _as_json(data_of(history, line, causes))
@@ -101,10 +106,15 @@ def incidents(result: Result) -> list[Mapping[str, object]]:
     return [each for each in cast(Iterable[Mapping[str, object]], result.details.get("violations") or ()) if "start" in each]
 
 
-def hazards(result: Result) -> list[tuple[Mapping[str, object], str]]:
-    """Each reachable hazard with the data of its diagram, which opens at its last step."""
-    found = [(each, _read(each["run"], None)) for each in hazards_of(result)]
-    return [(each, _as_json(data_of(run, run.lines[-1])) if run and run.lines else "") for each, run in found]
+def hazards(result: Result) -> list[tuple[Mapping[str, object], Diagram | None, str]]:
+    """Each reachable hazard with its sequence diagram, or else the data of a space-time diagram that opens at its last step."""
+    found: list[tuple[Mapping[str, object], Diagram | None, str]] = []
+    for hazard in hazards_of(result):
+        run = _read(hazard["run"], None)
+        sequence = draw_sequence(run) if run else None
+        data = _as_json(data_of(run, run.lines[-1])) if run and run.lines and not sequence else ""
+        found.append((hazard, sequence, data))
+    return found
 
 
 def reachable(results: Iterable[Result]) -> list[str]:

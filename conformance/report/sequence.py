@@ -1,0 +1,179 @@
+"""A Run of `explore failover` as a sequence diagram: a lane for each process, bands for Leases and pauses, labelled writes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.report.history import History
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.strategy import Object
+
+API_SERVER = "API server"
+ELECTED = ("controller-manager-", "scheduler-")
+"""How the names of the processes begin that need a Lease."""
+LEGEND = {"leader": "holds the Lease", "paused": "paused", "former": "active without the Lease", "down": "down"}
+CAUSES = {"pause": "is paused", "crash": "crashes", "partition": "is cut off, and exits"}
+DETAIL_MAX = 100
+"""The changed fields of a write are omitted if they are longer. The sentence of the step has them."""
+
+Fields = Mapping[str, Any]
+
+
+class Row(NamedTuple):
+    """A `note` on a lane, or a write from it to the API server, whose kind is `write`, `rejected` or `delayed`."""
+
+    step: int
+    lane: str
+    kind: str
+    text: str
+
+
+@dataclass
+class Band:
+    """A phase of a process, from one row until before another. Its kind is a key of LEGEND."""
+
+    lane: str
+    kind: str
+    begin: int
+    end: int | None = None
+
+
+class Diagram(NamedTuple):
+    """All that sequence.html draws."""
+
+    lanes: Sequence[str]
+    rows: Sequence[Row]
+    bands: Sequence[Band]
+
+    @property
+    def legend(self) -> dict[str, str]:
+        """The kinds of bands that occur, with their meanings."""
+        return {kind: text for kind, text in LEGEND.items() if any(band.kind == kind for band in self.bands)}
+
+
+def draw_sequence(history: History) -> Diagram | None:
+    """Return the diagram, or None for a Run that does not have its requests as data."""
+    if history.header.system != "failover" or not history.events or "objects" not in (history.events[0].args or {}):
+        return None
+    drawing = _Drawing()
+    for number, event in enumerate(history.events, 1):
+        drawing.add_step(number, event, history.sentence(event) or event.action)
+    lanes = {row.lane for row in drawing.rows} - {API_SERVER}
+    elected = sorted(lane for lane in lanes if lane.startswith(ELECTED))
+    return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], drawing.rows, drawing.bands)
+
+
+class _Drawing:
+    def __init__(self) -> None:
+        self.rows: list[Row] = []
+        self.bands: list[Band] = []
+        self._step = 0
+        self._phases: dict[str, Band] = {}
+        self._objects: dict[str, Object] = {}
+        self._previous: Fields = {}
+
+    def add_step(self, number: int, event: Event, sentence: str) -> None:
+        fields: Fields = event.args or {}
+        self._step = number
+        count = len(self.rows)
+        self._objects |= {_identify(each): each for each in fields.get("objects", ())}
+        if event.actor in ("apiserver", "etcd"):
+            self._add(API_SERVER, "note", sentence)
+        elif event.action == "exit":
+            self._begin_phase(event.actor, "down")
+            self._add(event.actor, "note", "fails to renew its Lease, and exits")
+        elif event.actor in self._phases and self._phases[event.actor].kind == "paused":
+            self._begin_phase(event.actor, "former")
+            self._add(event.actor, "note", "resumes")
+        for request in fields.get("requests", ()):
+            self._add_request(request)
+        self._add_delays(fields)
+        if takeover := fields.get("takeover"):
+            self._add_takeover(takeover)
+        if len(self.rows) == count:
+            self._add(event.actor, "note", sentence)
+        self._previous = fields
+
+    def _add(self, lane: str, kind: str, text: str) -> None:
+        if lane.startswith(ELECTED) and lane not in self._phases:
+            self._begin_phase(lane, "leader")
+        self.rows.append(Row(self._step, lane, kind, text))
+
+    def _begin_phase(self, lane: str, kind: str) -> None:
+        if lane not in self._phases:
+            # A process that has not taken a Lease over has held it from the start.
+            self._phases[lane] = Band(lane, "leader", 0)
+            self.bands.append(self._phases[lane])
+        if self._phases[lane].kind != kind:
+            self._phases[lane].end = len(self.rows) + 1
+            self._phases[lane] = Band(lane, kind, len(self.rows) + 1)
+            self.bands.append(self._phases[lane])
+
+    def _add_takeover(self, takeover: Fields) -> None:
+        old, new = takeover["old"], takeover["new"]
+        self._begin_phase(old, "paused" if takeover["cause"] == "pause" else "down")
+        self._add(old, "note", CAUSES[takeover["cause"]])
+        self._phases.setdefault(new, Band(new, "standby", 0))
+        self._begin_phase(new, "leader")
+        self._add(new, "write", "acquires the expired Lease")
+
+    def _add_request(self, request: Fields) -> None:
+        clause = _word_request(request)
+        if clause is None:
+            return
+        if after := request.get("object"):
+            before = self._objects.get(_identify(after))
+            if before or request["method"] == "POST":
+                clause = sentences.of_change(before, after)
+            if (phase := after.get("status", {}).get("phase")) in ("Succeeded", "Failed") and request["controller"] == "kubelet":
+                clause = sentences.Clause("mark", sentences.name_of(after), phase.lower())
+            self._objects[_identify(after)] = after
+        elif request.get("changed") and request["method"] in ("PUT", "PATCH"):
+            clause = sentences.Clause("remove", f"the last finalizer from {clause.object}")
+        code = request.get("code")
+        if code is None:
+            self._add(request["sender"], "write" if request.get("changed") else "rejected", f"{_label(clause)}: no response")
+        elif code >= 400:
+            self._add(request["sender"], "rejected", f"{_label(clause)}: {code} {HTTPStatus(code).phrase}")
+        elif request.get("changed"):
+            self._add(request["sender"], "write", _label(clause))
+
+    def _add_delays(self, fields: Fields) -> None:
+        known = [(each["method"], each["path"]) for each in self._previous.get("in_flight", ())]
+        for request in fields.get("in_flight", ()):
+            if (request["method"], request["path"]) not in known and (clause := _word_request(request)):
+                self._add(request["sender"], "delayed", f"{_label(clause)}: delayed")
+        stale = {collection for _, collection in _list_stale(self._previous)}
+        for holder, collection in _list_stale(fields):
+            if collection in stale:
+                continue
+            if holder.startswith(ELECTED):
+                self._add(holder, "note", f"its cache of {collection} becomes stale")
+            elif holder != "backup":
+                self._add(API_SERVER if holder == "replica" else holder, "note", f"a cache of {collection} becomes stale")
+
+
+def _list_stale(fields: Fields) -> Iterator[tuple[str, str]]:
+    return ((each["holder"], each.get("collection", "")) for each in fields.get("stale", ()))
+
+
+def _identify(value: Object) -> str:
+    return f"{value['kind']} {value['metadata']['name']}"
+
+
+def _word_request(request: Fields) -> sentences.Clause | None:
+    """Return None for a read."""
+    body = json.dumps(request.get("body")).encode()
+    return sentences.of_request(Request(request["method"], request["path"].partition("?")[0], body=body))
+
+
+def _label(clause: sentences.Clause) -> str:
+    if len(clause.detail) > DETAIL_MAX:
+        clause = clause._replace(detail="")
+    return sentences.sentence("", [clause]).strip()
