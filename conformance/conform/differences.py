@@ -92,13 +92,14 @@ def _summarize(record: Record, setup: Mapping[Key, Object]) -> _Writes:
 
 
 def _find_verb(write: RecordedWrite) -> str:
-    """Return "" for an update."""
+    """Return what a write does to an object as a whole, or ""."""
     if write.old is None:
         return "creates"
     if is_deleted(write.new) and not is_deleted(write.old):
         return "deletes"
     if write.new is None:
-        return "removes"
+        # A pod that is on no node yet is marked and removed by the same request.
+        return "" if write.verb == "delete" and write.old["metadata"].get("deletionGracePeriodSeconds") == 0 else "removes"
     return "binds" if write.key.resource == "pods" and node_of(write.new) != node_of(write.old) else ""
 
 

@@ -104,5 +104,3 @@ def test_a_wrong_hazard_is_invalid_at_its_line(tmp_path, hazard, problem):
     file.write_text(f"steps: [{{lose-pod: {{name: a}}}}]\nhazards:\n  few: {hazard}\n")
     with pytest.raises(InvalidInput, match=problem):
         read_plan(str(file))
-
-
