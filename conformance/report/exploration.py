@@ -44,8 +44,11 @@ def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
     )
     for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
         steps = cast(list[str] | None, seen["steps"])
-        lines.append(f"{INDENT}{unseen if steps is None else f'can happen after {steps_text(len(steps))}'}: {seen['sentence']}")
-        lines += [f"{INDENT}  {printable(each)}" for each in (() if steps is None else story_of_hazard(seen))]
+        if steps is None:
+            lines.append(f"{INDENT}{unseen}: {printable(str(seen['id']))}")
+        else:
+            lines.append(f"{INDENT}can happen after {steps_text(len(steps))}: {seen['sentence']}")
+            lines += [f"{INDENT}  {printable(each)}" for each in story_of_hazard(seen)]
     lines += _bounds(bounds)
     if details.get("events"):
         counts = cast(Mapping[str, int], details["events"])

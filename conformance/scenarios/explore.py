@@ -233,15 +233,23 @@ def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits
     for each in model.observable:
         if (each.components or 0) > len(model.component_names):
             continue
-        hazard: dict[str, object] = {"id": each.id, "sentence": each.sentence, "steps": None}
+        hazard: dict[str, object] = {"id": each.id, "sentence": _deny(each.sentence), "steps": None}
         if each.id in exploration.witnessed:
             alone = replace(model, always=(each,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
             way = exploration.way_to_witness(each.id) if isinstance(exploration, WholeExploration) else shortest(alone, limits)[1]
             path = _kept(name, f"-{each.id}", msgspec.structs.replace(scenario, forbid=[each.id]), model, way)
+            hazard["sentence"] = each.sentence
             hazard |= {"steps": recorded.sentences(model, way), "run": str(path), "replay": _replay(name, scenario, path)}
             hazard |= _place(model, way)
         found.append(hazard | {"prevention": model.preventions.get(each.id)})
     return {"observable": found} if found else {}
+
+
+def _deny(sentence: str) -> str:
+    """Return the sentence of a hazard that was not reached, so that it does not read as if that had happened."""
+    first_word = sentence.partition(" ")[0]
+    is_ordinary = first_word == "A" or first_word.istitle()  # A name such as CronJob keeps its capitals.
+    return f"In no explored state is it true that {sentence[0].lower() + sentence[1:] if is_ordinary else sentence}"
 
 
 def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:

@@ -141,16 +141,18 @@ def test_walks_check_the_initial_state_and_say_what_is_lacking() -> None:
 def test_only_without_dropped_steps_something_cannot_happen() -> None:
     fields = "always=(SMALL,), observable=(FIVE,), budgets={'c': 2}, bounds={'top': 3}"
     free = explored(fields=fields)
-    assert (free.details["bounds"], "cannot happen: It is five." in text(free)) == ({}, True)
+    assert (free.details["bounds"], "cannot happen: five" in text(free)) == ({}, True)
     by_budget = explored(fields=fields, events='[Event("count", costs="c")]')
     assert by_budget.details["bounds"] == {"c": {"value": 2, "dropped": 1, "is_size": False}}
     assert (
-        "not reachable within c=2: It is five.\n          transitions pruned by bounds: 1 by c=2; to explore more, raise c in"
+        "not reachable within c=2: five\n          transitions pruned by bounds: 1 by c=2; to explore more, raise c in"
         in text(by_budget)
     )
     by_itself = explored(fields=fields, events='[Event("count")]', step='Step(state + 1, beyond="top" if state == 3 else None)')
     assert (by_itself.verdict, by_itself.details["distinct"]) == (Verdict.HOLDS, 4)
-    assert "not reachable within top=3: It is five." in text(by_itself)
+    assert "not reachable within top=3: five" in text(by_itself)
+    assert "It is five." not in text(by_itself)
+    assert by_itself.details["observable"][0]["sentence"] == "In no explored state is it true that it is five."
 
 
 def test_a_resumed_search_counts_the_same(tmp_path: Path) -> None:
