@@ -59,6 +59,10 @@ def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch)
         (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
         (("replica_set", "scheduling"), {"fault": "node"}),
         (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2}),
+        (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
+        (("kubelets", "scheduling"), {"workload": "cronjob"}),
+        (("kubelets", "scheduling"), {"workload": "disruption-budget"}),
+        (("kubelets", "scheduling"), {"workload": "foreground-deletion"}),
         (("kubelets",), {"workload": "job", "fault": "machine", "deletions": 1}),
         (("kubelets",), {"workload": "statefulset", "fault": "pause", "deletions": 1}),
     ],
@@ -73,9 +77,10 @@ def test_larger_clusters_refine(specifications: tuple[str, ...], settings: dict[
         ("replica_set", {"fault": "pause"}, "fault=pause: it assumes a single leader"),
         ("kubelets", {"fault": "restore"}, "the restore of a backup"),
         ("surge", {}, "other workloads than deployment"),
+        ("replica_set", {"workload": "orphan-deletion"}, "other workloads than replicaset"),
         ("cloud", {}, "other systems"),
     ],
 )
 def test_what_a_specification_does_not_cover_is_named(specification: str, settings: dict[str, Any], problem: str) -> None:
     with pytest.raises(InvalidInput, match=problem):
-        map_for(specification, model(workload="replicaset", **settings))
+        map_for(specification, model(**{"workload": "replicaset"} | settings))

@@ -71,8 +71,9 @@ def test_a_lost_machine_stops_the_cluster_only_with_the_quorum(masters: int, etc
     assert ("outage" in explored(fault="machine", masters=masters, etcd=etcd).witnessed) == stops
 
 
-def test_symmetry_changes_no_shortest_path() -> None:
-    found, plain = (explored(fault="pause", replicas=2, symmetry=each) for each in (True, False))
+@pytest.mark.parametrize("workload", ["replicaset", pytest.param("disruption-budget", marks=pytest.mark.slow)])
+def test_symmetry_changes_no_shortest_path(workload: str) -> None:
+    found, plain = (explored(workload=workload, fault="pause", replicas=2, symmetry=each) for each in (True, False))
     assert found.witnessed == plain.witnessed
     assert found.statistics.distinct < plain.statistics.distinct
 
@@ -87,6 +88,10 @@ def test_symmetry_changes_no_shortest_path() -> None:
         pytest.param({"workload": "statefulset", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "deployment", "fault": "pause"}, marks=pytest.mark.slow),
         {"workload": "deployment", "fault": "none", "nodes": 1},
+        pytest.param({"workload": "cronjob", "fault": "pause"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "statefulset-claims", "fault": "pause"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "disruption-budget", "fault": "pause"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "orphan-deletion", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
     ],
 )
 def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
@@ -126,6 +131,7 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
         pytest.param({"workload": "deployment", "fault": "restore", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "replicaset", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "replicaset", "fault": "node", "scalings": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "cronjob", "fault": "node", "delays": 0}, marks=pytest.mark.slow),
     ],
 )
 def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
@@ -179,6 +185,8 @@ def test_a_step_names_the_removal_that_follows_it() -> None:
         {"workload": "statefulset", "fault": "node", "delays": 0},
         pytest.param({"workload": "job", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "deployment", "fault": "restore"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "statefulset-claims", "fault": "pause"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "foreground-deletion", "fault": "none"}, marks=pytest.mark.slow),
     ],
 )
 def test_components_need_no_more_than_they_are_shown(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
