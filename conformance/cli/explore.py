@@ -40,6 +40,7 @@ def _names() -> list[str]:
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=completing(_names))
 @click.option("--list", "list_", is_flag=True, help="List the scenarios that ship.")
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
+@click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @set_option
 @threads_option
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
@@ -66,6 +67,7 @@ def explore(
     scenarios: tuple[str, ...],
     list_: bool,
     group: str | None,
+    all_: bool,
     settings: tuple[str, ...],
     threads: int | None,
     exact: bool,
@@ -94,6 +96,7 @@ def explore(
       kubeproof explore --list
       kubeproof explore two-phase-commit --set managers=5
       kubeproof explore failover --set workload=job fault=pause --forbid more_pods
+      kubeproof explore failover --all
       kubeproof explore raft-crash --refines raft
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
@@ -123,6 +126,10 @@ def explore(
         raise click.UsageError("expected one SCENARIO or --model with --checkpoint")
     if cluster is not None and (exact or checkpoint):
         raise click.UsageError("expected no --exact or --checkpoint with --ray")
+    if all_ and len(scenarios) != 1:
+        raise click.UsageError("expected one SCENARIO with --all: kubeproof explore failover --all")
+    if all_ and (models or node or walks or checkpoint or refines):
+        raise click.UsageError("expected no --model, --node, --walks, --checkpoint or --refines with --all")
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.explore import explore as explore_named
@@ -130,6 +137,13 @@ def explore(
     from kubeproof.conformance.scenarios.walk import walk
 
     keep_runs_in(out)
+    if all_:
+        from kubeproof.conformance.cli.explore_all import explore_all
+        from kubeproof.conformance.scenarios.failover_table import Table
+        from kubeproof.conformance.workers.processes import processes
+
+        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbids))
+        return explore_all(table, cluster or processes(threads or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
     sharing, executor = (cluster, None) if len(subjects) == 1 and not walks else (None, cluster)

@@ -1,0 +1,39 @@
+"""The results of `kubeproof explore failover --all` as a table of workloads by faults, in which letters stand for hazards."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from string import ascii_uppercase
+
+from kubeproof.conformance.report.hazards import hazards_of
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+NO_HAZARD = "-"
+Cells = Mapping[tuple[str, str], Result]
+"""The results by their workloads and faults."""
+
+
+def assign_letters(hazards: Iterable[str]) -> dict[str, str]:
+    """Return the letter of each hazard."""
+    return {hazard: ascii_uppercase[position] for position, hazard in enumerate(hazards)}
+
+
+def make_rows(cells: Cells, letters: Mapping[str, str]) -> list[Sequence[str]]:
+    """Return the heads of the columns, and a row for each workload."""
+    workloads = dict.fromkeys(workload for workload, _ in cells)
+    faults = dict.fromkeys(fault for _, fault in cells)
+    rows = [(workload, *[_make_cell(cells[workload, fault], letters) for fault in faults]) for workload in workloads]
+    return [("workload", *faults), *rows]
+
+
+def make_legend(results: Iterable[Result], letters: Mapping[str, str]) -> list[Sequence[str]]:
+    """Return the letter, the id and the sentence of each hazard that is reachable."""
+    sentences = {hazard["id"]: hazard["sentence"] for result in results for hazard in hazards_of(result)}
+    return [(letter, id_, sentences[id_]) for id_, letter in letters.items() if id_ in sentences]
+
+
+def _make_cell(result: Result, letters: Mapping[str, str]) -> str:
+    """Only a complete search has all hazards, so any other cell shows its verdict."""
+    if result.verdict is not Verdict.HOLDS:
+        return result.verdict.value
+    return "".join(sorted(letters[hazard["id"]] for hazard in hazards_of(result))) or NO_HAZARD

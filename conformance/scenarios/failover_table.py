@@ -1,0 +1,73 @@
+"""`kubeproof explore failover --all`: one exploration for each workload and fault."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.scenarios.explore import How, explore
+from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
+
+FAULTS = (faults.NONE, *[each for each in faults.NAMES if each != faults.NONE])
+"""The columns. The first one tells which hazards need no fault at all."""
+SMALLER = {"cronjob": ("deletions=0",)}
+"""Settings that keep a row fast, unless the user overrides them. The row of Jobs covers the deletion of a Job's pod."""
+
+
+class Cell(NamedTuple):
+    """A workload under a fault."""
+
+    workload: str
+    fault: str
+
+    @property
+    def settings(self) -> tuple[str, str]:
+        """The arguments of `--set` that select it."""
+        return f"workload={self.workload}", f"fault={self.fault}"
+
+
+class Table:
+    """The explorations of a scenario. A `workload` or a `fault` among the settings selects a single row or column.
+
+    The hazards that `how` forbids are violations in the cells that have them. Raises InvalidInput.
+    """
+
+    def __init__(self, name: str, settings: Sequence[str], how: How) -> None:
+        scenario = load(name, settings)
+        if scenario.system != "failover":
+            raise InvalidInput("--all", None, f"expected a scenario of the system failover, got one of {scenario.system}")
+        if scenario.forbid:
+            raise InvalidInput("--all", None, f"expected --forbid instead of `forbid` in {name}, as cells have different hazards")
+        forbids = tuple([translate_id(each, HAZARDS) for each in how.forbids])
+        for hazard in forbids:
+            if hazard not in HAZARDS:
+                raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
+        self.name = name
+        self.settings = settings
+        self._how = replace(how, forbids=forbids)
+        self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings)}
+        """The cells by the subjects of their results."""
+
+    def explore_cell(self, subject: str, limits: Limits) -> Result:
+        """Explore one cell. Its result has the `workload` and the `fault`."""
+        cell = self.cells[subject]
+        settings = (*SMALLER.get(cell.workload, ()), *self.settings, *cell.settings)
+        own = {each.id for each in load(self.name, settings).model().observable}
+        how = replace(self._how, forbids=tuple([each for each in self._how.forbids if each in own]))
+        result = explore(self.name, settings, limits, how)
+        return replace(result, subject=subject, details={**cell._asdict(), **result.details})
+
+
+def _select_cells(settings: Sequence[str]) -> Iterator[Cell]:
+    given = {key: value for key, _, value in [each.partition("=") for each in settings]}
+    for workload in [given["workload"]] if given.get("workload") else WORKLOADS:
+        for fault in [given["fault"]] if "fault" in given else FAULTS:
+            yield Cell(workload, fault)
