@@ -2,14 +2,14 @@
 
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.cloud import node_lifecycle, nodes, routes, services, volumes
-from kubeproof.impl.cloud.bugs import NO_BUGS, Bugs
+from kubeproof.impl.cloud.bugs import AS_RELEASED, NO_BUGS, Bugs
 from kubeproof.impl.cloud.cloud import Behaviour, Cloud
 from kubeproof.impl.controllers.options import DEFAULT, Options
 
 USER_AGENT = "cloud-controller-manager"
 
 
-def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = NO_BUGS) -> tuple[Controller, ...]:
+def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
     """All of them, to run in a ControllerManager. Without `cluster_cidr` there are no routes."""
     period, cluster = options.route_reconciliation_period, options.cluster_cidr
     return (

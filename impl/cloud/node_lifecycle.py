@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.conditions import has_condition
 from kubeproof.impl.client.controller import Controller, Failed, Next, Watched, no_keys, sent
-from kubeproof.impl.client.requests import NODES, Object, delete
+from kubeproof.impl.client.requests import NODES, Object, delete, delete_by_name
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.cloud.bugs import NO_BUGS, Bugs
 from kubeproof.impl.cloud.calls import InstanceExists, InstanceShutdown
@@ -18,6 +17,7 @@ from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.nodes import NAME
 from kubeproof.impl.cloud.steps import CloudStep, CloudWork, called, in_cloud
 from kubeproof.impl.cloud.taints import SHUTDOWN, UNINITIALIZED, has_taint, with_shutdown, without_shutdown
+from kubeproof.impl.controllers.node_taints import patch_taints
 
 PASS = Key("", "")
 
@@ -35,18 +35,18 @@ def monitor(period: float, bugs: Bugs, view: View, _memory: None, _key: Key, _no
 def _check(node: Object, bugs: Bugs) -> CloudWork:
     if has_condition(node, "Ready"):
         if has_taint(node, SHUTDOWN):
-            yield from sent(without_shutdown(node))
+            yield from patch_taints(node["metadata"]["name"], without_shutdown)
         return
     name, provider_id = node["metadata"]["name"], node["spec"].get("providerID", "")
     instance = yield from called(InstanceExists(name, provider_id))
     if instance is None or (bugs.stopped_instances_missing and instance.is_shut_down):
         if not has_taint(node, UNINITIALIZED) or bugs.new_instances_missing:
             path = NODES.path("", name)
-            yield from sent(Request("DELETE", path) if bugs.nodes_deleted_by_name else delete(path, node["metadata"]["uid"]))
+            yield from sent(delete_by_name(path) if bugs.nodes_deleted_by_name else delete(path, node["metadata"]["uid"]))
     elif not has_taint(node, SHUTDOWN):
         shown = yield from called(InstanceShutdown(name, provider_id))
         if shown and shown.is_shut_down:
-            yield from sent(with_shutdown(node))
+            yield from patch_taints(name, with_shutdown)
 
 
 def controller(cloud: Cloud, period: float, bugs: Bugs = NO_BUGS) -> Controller:

@@ -9,13 +9,14 @@ import re
 from functools import partial
 
 from kubeproof.impl.client.controller import Controller, Failed, Next, Watched, no_keys, sent
-from kubeproof.impl.client.requests import NODES, Object, patch, replace
+from kubeproof.impl.client.requests import NODES, Object, patch_by_name, replace
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.cloud.calls import InstanceMetadata
 from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.resources import Instance
 from kubeproof.impl.cloud.steps import CloudStep, CloudWork, called, in_cloud
 from kubeproof.impl.cloud.taints import UNINITIALIZED, has_taint
+from kubeproof.impl.controllers.node_taints import patch_labels
 
 NAME = "cloud-node-controller"
 PASS = Key("", "")
@@ -45,7 +46,7 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> CloudWork:
     labels = node["metadata"].get("labels") or {}
     changed = {new: labels[old] for old, new in LABELS.items() if old in labels and labels.get(new) != labels[old]}
     if changed:
-        yield from sent(patch(NODES.path(*key), node["metadata"]["uid"], {"metadata": {"labels": changed}}))
+        yield from patch_labels(key.name, changed)
 
 
 def initialized(node: Object, instance: Instance) -> Object:
@@ -77,7 +78,7 @@ def _write_addresses(node: Object, instance: Instance) -> CloudWork:
     if instance.address and shown != found:
         addresses = [*({"type": type_, "address": address} for type_, address in found.items()), {"$patch": "replace"}]
         path = f"{NODES.path('', node['metadata']['name'])}/status"
-        yield from sent(patch(path, node["metadata"]["uid"], {"status": {"addresses": addresses}}))
+        yield from sent(patch_by_name(path, {"status": {"addresses": addresses}}))
 
 
 def controllers(cloud: Cloud, period: float) -> tuple[Controller, ...]:

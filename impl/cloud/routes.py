@@ -11,7 +11,7 @@ from ipaddress import ip_network
 from typing import Any
 
 from kubeproof.impl.client.controller import Controller, Failed, Next, Watched, no_keys, sent
-from kubeproof.impl.client.requests import NODES, Object, get, patch
+from kubeproof.impl.client.requests import NODES, Object, get, patch_by_name
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.cloud.bugs import NO_BUGS, Bugs
@@ -85,7 +85,7 @@ def _write_condition(node: Object, wanted: dict[str, str], now: float) -> CloudW
         condition = {"type": "NetworkUnavailable", **wanted, "lastHeartbeatTime": time, "lastTransitionTime": time}
         path = f"{NODES.path('', node['metadata']['name'])}/status"
         try:
-            yield from sent(patch(path, node["metadata"]["uid"], {"status": {"conditions": [condition]}}))
+            yield from sent(patch_by_name(path, {"status": {"conditions": [condition]}}))
         except Failed:
             return
 

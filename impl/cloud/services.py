@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Watched
-from kubeproof.impl.client.requests import NODES, SERVICES, Object, patch
+from kubeproof.impl.client.requests import NODES, SERVICES, Object, patch_by_name
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.cloud.bugs import NO_BUGS, Bugs
 from kubeproof.impl.cloud.calls import Change as CloudChange
@@ -139,9 +139,8 @@ def _has_finalizer(service: Object) -> bool:
 
 
 def _patch(service: Object, change: Object, *, may_be_gone: bool = True) -> CloudWork:
-    """Change a service. If it is gone, nothing may be made for it any more."""
-    metadata = {"uid": service["metadata"]["uid"]} | change.get("metadata", {})
-    request = patch(f"{SERVICES.path(*key_of(service))}/status", metadata["uid"], change | {"metadata": metadata})
+    """Change whichever service has the name (PatchService). If there is none, nothing may be made for it any more."""
+    request = patch_by_name(f"{SERVICES.path(*key_of(service))}/status", change)
     response = yield request
     if response.code >= 400 and not (may_be_gone and response.code == 404):
         raise Failed(f"{request.path}: {response.code}")

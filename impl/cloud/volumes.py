@@ -18,7 +18,7 @@ from kubeproof.impl.client.requests import (
     Object,
     Resource,
     create,
-    delete,
+    delete_by_name,
     patch,
 )
 from kubeproof.impl.client.view import Key, View, by_node, key_of
@@ -66,7 +66,7 @@ def place(view: View, since: float | None, node: str, now: float) -> Step:
     if surplus and not _has_unmounted(view.get(NODES, Key("", node)), since or now, now):
         return Next(since or now, LOOK_S)
     for each in surplus:
-        yield from sent_unless_gone(delete(ATTACHMENTS.path("", each["metadata"]["name"]), each["metadata"]["uid"]))
+        yield from sent_unless_gone(delete_by_name(ATTACHMENTS.path("", each["metadata"]["name"])))
     return Next(after_s=LOOK_S) if must_wait else None
 
 

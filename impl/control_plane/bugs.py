@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.cloud import Bugs as CloudBugs
+from kubeproof.impl.cloud.bugs import AS_RELEASED as CLOUD_AS_RELEASED
 from kubeproof.impl.controllers.bugs import AS_RELEASED as CONTROLLERS_AS_RELEASED
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.election.bugs import Bugs as ElectionBugs
@@ -34,7 +35,7 @@ class Bugs(NamedTuple):
 
 
 NO_BUGS = Bugs()
-AS_RELEASED = Bugs(controllers=CONTROLLERS_AS_RELEASED, scheduler=SCHEDULER_AS_RELEASED)
+AS_RELEASED = Bugs(controllers=CONTROLLERS_AS_RELEASED, cloud=CLOUD_AS_RELEASED, scheduler=SCHEDULER_AS_RELEASED)
 """The bugs that the components of Kubernetes 1.36 have."""
 
 NAMES = tuple(field.name for part in NO_BUGS for field in fields(part))

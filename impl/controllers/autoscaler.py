@@ -10,12 +10,12 @@ from collections.abc import Generator, Iterable
 from functools import partial
 from typing import Any
 
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.selectors import InvalidSelector, labels_of, parse_labels
 from kubeproof.impl.client.conditions import Condition, with_conditions
 from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Watched, no_keys
 from kubeproof.impl.client.reports import WARNING, Report
-from kubeproof.impl.client.requests import AUTOSCALERS, DEFINITIONS, PODS, Object, get, merge, replace
+from kubeproof.impl.client.requests import AUTOSCALERS, DEFINITIONS, PODS, Object, get, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers.autoscaler_limits import History, limited, noted
@@ -24,6 +24,8 @@ from kubeproof.impl.controllers.kinds import kind_in_any_version
 from kubeproof.impl.controllers.options import Options
 
 ABLE, ACTIVE = "AbleToScale", "ScalingActive"
+ATTEMPTS = 5
+"""How often a scale is sent if it conflicts (client-go's retry.DefaultRetry)."""
 
 
 class Round:
@@ -49,7 +51,7 @@ class Round:
         if not self.history.proposals:
             self.history = self.history._replace(proposals=noted((), current, self._now))
         if decision := (yield from self._decide(found.body, current)):
-            yield from self._rescale(path, current, *decision)
+            yield from self._rescale(path, found.body, *decision)
 
     def _decide(self, scale: Object, current: int) -> Generator[Report, Any, tuple[int, str] | None]:
         """The number of replicas and its reason, or None if the metrics do not tell."""
@@ -112,9 +114,10 @@ class Round:
         self._set(Condition(ACTIVE, "True", "ValidMetricFound", message))
         return best
 
-    def _rescale(self, path: str, current: int, wanted: int, reason: str) -> Generator[Request | Report, Any, None]:
+    def _rescale(self, path: str, scale: Object, wanted: int, reason: str) -> Generator[Request | Report, Any, None]:
+        current = scale["spec"].get("replicas", 0)
         if wanted != current:
-            response = yield merge(path, {"spec": {"replicas": wanted}})
+            response = yield from _update_scale(path, scale, wanted)
             if response.code >= 400:
                 failure = "the HPA controller was unable to update the target scale"
                 yield self._fail(ABLE, "FailedUpdateScale", failure, response.body.get("message"))
@@ -136,6 +139,18 @@ class Round:
 
     def _show(self, **fields: object) -> None:
         self.autoscaler = self.autoscaler | {"status": self.autoscaler["status"] | fields}
+
+
+def _update_scale(path: str, scale: Object, replicas: int) -> Generator[Request, Response, Response]:
+    """Replace a scale, and after a conflict its latest version. Return the last response (reconcileAutoscaler)."""
+    for _ in range(ATTEMPTS):
+        response = yield replace(path, scale | {"spec": {"replicas": replicas}})
+        if response.code != 409:
+            break
+        latest = yield get(path)
+        if latest.code == 200:
+            scale = latest.body
+    return response
 
 
 def autoscaler(options: Options) -> Controller:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from kubeproof.impl.client.controller import Work, sent_unless_gone
-from kubeproof.impl.client.requests import PODS, Object, delete, patch
+from kubeproof.impl.client.requests import PODS, Object, delete, delete_by_name, patch
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import key_of
+from kubeproof.impl.controllers.fixes import Fixes
 
 
-def ended(pod: Object, now: float, reason: str = "", message: str = "", phase: str = "", *, is_forced: bool = False) -> Work:
-    """Write the reason and the phase into the status of a pod, then delete it. Forced, it is gone at once."""
+def end_pod(
+    fixes: Fixes, pod: Object, now: float, reason: str = "", message: str = "", phase: str = "", *, is_forced: bool = False
+) -> Work:
+    """Write the reason and the phase into the status of a pod, then delete it by its name. Forced, it is removed immediately."""
     metadata, change = pod["metadata"], Object()
     if phase:
         change["phase"] = phase
@@ -20,6 +23,10 @@ def ended(pod: Object, now: float, reason: str = "", message: str = "", phase: s
             condition["observedGeneration"] = metadata["generation"]
         change["conditions"] = [condition]
     path = PODS.path(*key_of(pod))
-    if change:
-        yield from sent_unless_gone(patch(f"{path}/status", metadata["uid"], {"status": change}))
-    yield from sent_unless_gone(delete(path, metadata["uid"], **({"gracePeriodSeconds": 0} if is_forced else {})))
+    if change and not (yield from sent_unless_gone(patch(f"{path}/status", metadata["uid"], {"status": change}))):
+        return
+    options = {"gracePeriodSeconds": 0} if is_forced else {}
+    if fixes.deletes_with_uid:
+        yield from sent_unless_gone(delete(path, metadata["uid"], **options))
+    else:
+        yield from sent_unless_gone(delete_by_name(path, **options))

@@ -44,7 +44,15 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
                 groups.setdefault(ports_key(ports), Group(ports, [])).endpoints.extend(found)
         empty = _empty(endpoints, family)
         old = [each for each in own if each["addressType"] == family]
-        yield from written(planned(old, groups.values(), empty["metadata"]["labels"], MOST, empty), key.namespace)
+        plan = planned(old, groups.values(), empty["metadata"]["labels"], MOST, empty)
+        yield from written(plan._replace(changed=[*map(_without_version, plan.changed)]), key.namespace)
+
+
+def _without_version(value: Object) -> Object:
+    """Return a slice that overwrites whichever version is stored (reconcileByPortMapping)."""
+    return value | {
+        "metadata": {name: each for name, each in value["metadata"].items() if name not in ("uid", "resourceVersion")}
+    }
 
 
 def _is_skipped(endpoints: Object) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent_unless_gone
-from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES, Object, delete, replace
+from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers import services
 from kubeproof.impl.controllers.namespaces import created
@@ -32,8 +32,7 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
     """Write the Endpoints of a service that selects pods. They go with it."""
     service, old = view.get(SERVICES, key), view.get(ENDPOINTS, key)
     if service is None:
-        if old:
-            yield from sent_unless_gone(delete(ENDPOINTS.path(*key), old["metadata"]["uid"]))
+        yield from sent_unless_gone(delete_by_name(ENDPOINTS.path(*key)))
         return
     if not services.selects_pods(service):
         return

@@ -13,7 +13,7 @@ class Fixes:
     """One switch for each flaw of a released controller."""
 
     deletes_with_uid: bool = False
-    """A StatefulSet deletes a pod with its uid as a precondition. Otherwise a delayed deletion hits the pod's successor."""
+    """A controller deletes a pod with its uid as a precondition. Otherwise a delayed deletion hits the pod's successor."""
     retries_stale_claims: bool = False
     """A StatefulSet is requeued while the claims of a missing pod belong to its predecessor. Otherwise it stays a pod short."""
     adopts_existing_jobs: bool = False

@@ -13,9 +13,11 @@ def is_active(view: View, name: str) -> bool:
     return namespace is not None and namespace["status"]["phase"] == "Active"
 
 
-def created(path: str, value: Object) -> Work:
+def created(path: str, value: Object, *, may_exist: bool = False) -> Work:
     """Create an object. A namespace that has gone, or is being deleted, gets none. Raises Failed."""
     response = yield create(path, value)
+    if may_exist and response.code == 409:
+        return
     if response.code >= 400 and response.code != 404 and not is_terminating(response.body):
         raise Failed(response.body["message"])
 

@@ -5,10 +5,10 @@ See kubernetes, pkg/controller/nodelifecycle/node_lifecycle_controller.go (doNoS
 
 from __future__ import annotations
 
-from kubeproof.impl.client.controller import Controller, Watched, Work, sent_unless_gone
-from kubeproof.impl.client.requests import NODES, Object, patch
+from kubeproof.impl.client.controller import Controller, Watched, Work
+from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View
-from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, change_taints, has_taint
+from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, change_taints, has_taint, patch_labels
 
 EFFECT = "NoSchedule"
 TAINTS = {
@@ -43,10 +43,7 @@ def _label(node: Object) -> Work:
     labels = node["metadata"].get("labels") or {}
     wanted = {old: labels[new] for new, old in OLD_LABELS.items() if new in labels}
     if labels | wanted != labels:
-        uid = node["metadata"]["uid"]
-        yield from sent_unless_gone(
-            patch(NODES.path("", node["metadata"]["name"]), uid, {"metadata": {"uid": uid, "labels": wanted}})
-        )
+        yield from patch_labels(node["metadata"]["name"], wanted)
 
 
 NODE_CONDITIONS = Controller("node-controller", (Watched(NODES),), reconcile)

@@ -11,7 +11,7 @@ from functools import partial
 from ipaddress import IPv4Network, IPv6Network, ip_network
 
 from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, sent, sent_unless_gone
-from kubeproof.impl.client.requests import NODES, Object, get, patch
+from kubeproof.impl.client.requests import NODES, Object, get, patch_by_name
 from kubeproof.impl.client.view import View
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.options import Options
@@ -47,9 +47,8 @@ def _reconcile(cluster: Network, size: int, bugs: Bugs, view: View, first: int |
                 return Next(first, has_failed=True)
             first, range_ = number + 1, _range(cluster, size, number)
             used.add(range_)
-            uid = node["metadata"]["uid"]
-            change = {"metadata": {"uid": uid}, "spec": {"podCIDR": range_, "podCIDRs": [range_]}}
-            yield from sent_unless_gone(patch(NODES.path("", node["metadata"]["name"]), uid, change))
+            change = {"spec": {"podCIDR": range_, "podCIDRs": [range_]}}
+            yield from sent_unless_gone(patch_by_name(NODES.path("", node["metadata"]["name"]), change))
     return Next(first)
 
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller, Next, Step, Watched, Work, no_keys, sent_unless_gone
-from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, get, patch, replace
+from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, get, replace
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import View, by_node, key_of
 from kubeproof.impl.controllers.bugs import Bugs
@@ -36,6 +36,8 @@ class Sign(NamedTuple):
     heartbeat: str | None
     renewal: str
     time: float
+    has_unmarked_pods: bool = False
+    """Whether the next pass must try again to mark the node's pods as not ready (nodesToRetry)."""
 
 
 class Memory(NamedTuple):
@@ -105,8 +107,9 @@ class Pass:
             return before
         if before != "Unknown":
             yield from sent_unless_gone(replace(f"{NODES.path('', name)}/status", _silenced(node, self._now)))
-        if before == "True" or not self._bugs.pods_marked_once:
-            yield from self._mark_pods(name)
+        if before == "True" or (last and last.has_unmarked_pods) or not self._bugs.pods_marked_once:
+            has_marked = yield from self._mark_pods(name)
+            self._signs[name] = sign._replace(has_unmarked_pods=not has_marked)
         return "Unknown"
 
     def _noticed(self, node: Object, ready: Object | None, renewal: str, last: Sign | None) -> Sign:
@@ -118,13 +121,15 @@ class Pass:
         is_new = heartbeat != last.heartbeat or renewal > last.renewal
         return Sign(heartbeat, max(renewal, last.renewal), self._now if is_new else last.time)
 
-    def _mark_pods(self, name: str) -> Work:
-        """Take the pods of a node out of service. Nobody else knows that they cannot be reached."""
+    def _mark_pods(self, name: str) -> Generator[Request, Response, bool]:
+        """Mark the cached pods of a node as not ready, and return whether that has succeeded for all (MarkPodsNotReady)."""
+        has_marked = True
         for pod in self._view.select(PODS, by_node, name):
             if is_ready(pod):
-                not_ready = {"type": "Ready", "status": "False", "lastTransitionTime": timestamp(self._now)}
-                path, uid = f"{PODS.path(*key_of(pod))}/status", pod["metadata"]["uid"]
-                yield from sent_unless_gone(patch(path, uid, {"status": {"conditions": [not_ready]}}))
+                response = yield replace(f"{PODS.path(*key_of(pod))}/status", _mark_unready(pod, self._now))
+                if response.code >= 400 and response.code != 404:
+                    has_marked = False
+        return has_marked
 
     def _mark(self, node: Object, ready: str) -> Work:
         """Let a node wait for its taint. One that has the other taint gets it at once."""
@@ -187,6 +192,12 @@ def _reconcile(options: Options, bugs: Bugs, view: View, memory: Memory | None, 
 
 def _renewal(lease: Object | None) -> str:
     return str(lease["spec"].get("renewTime") or "") if lease else ""
+
+
+def _mark_unready(pod: Object, now: float) -> Object:
+    change = {"status": "False", "lastTransitionTime": timestamp(now)}
+    conditions = [each | change if each["type"] == "Ready" else each for each in pod["status"]["conditions"]]
+    return pod | {"status": pod["status"] | {"conditions": conditions}}
 
 
 def _silenced(node: Object, now: float) -> Object:

@@ -6,12 +6,14 @@ Pods that have ended stay until there are too many. See kubernetes, pkg/controll
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 
-from kubeproof.impl.client.controller import Controller, Next, Step, Watched, Work, no_keys, sent_unless_gone
+from kubeproof.impl.client.controller import Controller, Failed, Next, Step, Watched, Work, no_keys
 from kubeproof.impl.client.requests import NODES, PODS, Object, get
 from kubeproof.impl.client.view import View
-from kubeproof.impl.controllers.disruptions import ended
+from kubeproof.impl.controllers.disruptions import end_pod
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import OUT_OF_SERVICE
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
@@ -23,23 +25,24 @@ Missing = tuple[tuple[str, float], ...]
 """Nodes that pods name but that are missing, with the time since when."""
 
 
-def pod_garbage_collector(options: Options) -> Controller:
+def pod_garbage_collector(options: Options, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller that looks at all pods periodically."""
     watches = tuple([Watched(each, no_keys) for each in (PODS, NODES)])
-    return Controller("pod-garbage-collector", watches, partial(_reconcile, options.terminated_pod_gc_threshold), ("pods",))
+    reconcile = partial(_reconcile, options.terminated_pod_gc_threshold, fixes)
+    return Controller("pod-garbage-collector", watches, reconcile, ("pods",))
 
 
-def _reconcile(threshold: int, view: View, missing: Missing | None, _key: str, now: float) -> Step:
+def _reconcile(threshold: int, fixes: Fixes, view: View, missing: Missing | None, _key: str, now: float) -> Step:
     pods = view.all(PODS)
     for pod in (*_surplus(pods, threshold), *_stuck(view, pods)):
-        yield from _remove(pod, now)
+        yield from _remove(fixes, pod, now)
     names = {name for each in pods if (name := each["spec"].get("nodeName")) and view.get(NODES, ("", name)) is None}
     since = dict.fromkeys(names, now) | {name: time for name, time in missing or () if name in names}
     for name in sorted(names):
-        if now >= since[name] + QUARANTINE_S and not (yield from sent_unless_gone(get(NODES.path("", name)))):
+        if now >= since[name] + QUARANTINE_S and (yield get(NODES.path("", name))).code == 404:
             for pod in pods:
                 if pod["spec"].get("nodeName") == name:
-                    yield from _remove(pod, now, "DeletionByPodGC", "The node of the pod is gone.")
+                    yield from _remove(fixes, pod, now, "DeletionByPodGC", "The node of the pod is gone.")
     return Next(tuple(sorted(since.items())), PERIOD_S)
 
 
@@ -59,9 +62,10 @@ def _stuck(view: View, pods: list[Object]) -> Iterator[Object]:
             yield pod
 
 
-def _remove(pod: Object, now: float, reason: str = "", message: str = "") -> Work:
-    """Delete a pod at once. It counts as failed if it has not ended."""
-    if has_ended(pod):
-        yield from ended(pod, now, is_forced=True)
-    else:
-        yield from ended(pod, now, reason, message, "Failed", is_forced=True)
+def _remove(fixes: Fixes, pod: Object, now: float, reason: str = "", message: str = "") -> Work:
+    """Delete a pod immediately. It counts as failed if it has not ended. After an error it waits for the next period."""
+    with suppress(Failed):
+        if has_ended(pod):
+            yield from end_pod(fixes, pod, now, is_forced=True)
+        else:
+            yield from end_pod(fixes, pod, now, reason, message, "Failed", is_forced=True)

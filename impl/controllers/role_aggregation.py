@@ -36,8 +36,8 @@ def _reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
             if part is not role and selector.matches(labels_of(part)):
                 rules += (rule for rule in part.get("rules") or () if rule not in rules)
     if rules != (role.get("rules") or []):
-        # With the uid, the apply fails and does not create the role again if it was deleted meanwhile.
-        metadata = {"name": key.name, "uid": role["metadata"]["uid"]}
+        # Without a uid, the apply creates the role again if it was deleted meanwhile (applyClusterRoles).
+        metadata = {"name": key.name}
         body = json.dumps({"apiVersion": VERSION, "kind": "ClusterRole", "metadata": metadata, "rules": rules}).encode()
         query = {"fieldManager": NAME, "force": "true"}
         yield from sent(Request("PATCH", CLUSTER_ROLES.path(*key), query, {"content-type": APPLY_PATCH}, body))

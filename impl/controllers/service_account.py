@@ -20,7 +20,7 @@ def _namespace(_view: View, change: Change) -> Iterable[Key]:
 def reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
     """Create the account of a namespace if it is missing."""
     if is_active(view, key.name) and view.get(SERVICE_ACCOUNTS, (key.name, NAME)) is None:
-        yield from created(SERVICE_ACCOUNTS.path(key.name), {"metadata": {"name": NAME}})
+        yield from created(SERVICE_ACCOUNTS.path(key.name), {"metadata": {"name": NAME}}, may_exist=True)
 
 
 SERVICE_ACCOUNT = Controller(

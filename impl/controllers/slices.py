@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
 from kubeproof.impl.client.controller import Work, sent_unless_gone
-from kubeproof.impl.client.requests import ENDPOINT_SLICES, Object, delete, replace
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.namespaces import created
 
@@ -93,19 +93,26 @@ def _identity(endpoint: Object) -> Hashable:
     return tuple(sorted(endpoint["addresses"])), endpoint.get("hostname"), target.get("namespace"), target.get("name")
 
 
-def written(plan: Plan, namespace: str, finish: Callable[[Object], Object] = lambda value: value) -> Work:
+def _may_become(old: Object, new: Object) -> bool:
+    """Whether a slice that is to go can be reused. That of a Service's predecessor is left to be deleted."""
+    (owner,) = new["metadata"]["ownerReferences"]
+    uids = [each["uid"] for each in old["metadata"].get("ownerReferences") or ()]
+    return old["addressType"] == new["addressType"] and (owner["kind"] != "Service" or owner["uid"] in uids)
+
+
+def written(plan: Plan, namespace: str) -> Work:
     """Write the slices of a plan. One that is to go becomes a new one if that is possible."""
     new, changed, surplus = [*plan.new], [*plan.changed], [*plan.surplus]
     for each in plan.surplus:
-        match = next((other for other in new if other["addressType"] == each["addressType"]), None)
+        match = next((other for other in new if _may_become(each, other)), None)
         if match:
             new.remove(match)
             surplus.remove(each)
-            labels = {"labels": match["metadata"]["labels"], "ownerReferences": match["metadata"]["ownerReferences"]}
-            changed.append(each | match | {"metadata": each["metadata"] | labels})
+            # The new slice takes the name, and overwrites whichever version is stored (reconciler.go, finalize).
+            changed.append(match | {"metadata": match["metadata"] | {"namespace": namespace, "name": each["metadata"]["name"]}})
     for each in new:
-        yield from created(ENDPOINT_SLICES.path(namespace), finish(each))
+        yield from created(ENDPOINT_SLICES.path(namespace), each)
     for each in changed:
-        yield from sent_unless_gone(replace(ENDPOINT_SLICES.path(*key_of(each)), finish(each)))
+        yield from sent_unless_gone(replace(ENDPOINT_SLICES.path(*key_of(each)), each))
     for each in surplus:
-        yield from sent_unless_gone(delete(ENDPOINT_SLICES.path(*key_of(each)), each["metadata"]["uid"]))
+        yield from sent_unless_gone(delete_by_name(ENDPOINT_SLICES.path(*key_of(each))))

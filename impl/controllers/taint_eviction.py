@@ -13,19 +13,20 @@ from kubeproof.impl.client.controller import Change, Controller, Next, Step, Wat
 from kubeproof.impl.client.requests import NODES, PODS, Object, get
 from kubeproof.impl.client.view import Key, View, by_node, key_of
 from kubeproof.impl.controllers.bugs import Bugs
-from kubeproof.impl.controllers.disruptions import ended
+from kubeproof.impl.controllers.disruptions import end_pod
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import taints_of
 from kubeproof.impl.controllers.pods import is_deleted
 
 MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not for longer."
 
 
-def taint_eviction(bugs: Bugs) -> Controller:
+def taint_eviction(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller that evicts pods."""
     return Controller(
         "node-controller",
         (Watched(PODS, _pod), Watched(NODES, _pods)),
-        partial(_reconcile, bugs),
+        partial(_reconcile, bugs, fixes),
         flag_name="taint-eviction-controller",
     )
 
@@ -40,7 +41,7 @@ def _pods(view: View, change: Change) -> Iterable[Key]:
     return [key_of(each) for each in view.select(PODS, by_node, key_of(change.value).name)] if old != new else ()
 
 
-def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) -> Step:
+def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key, now: float) -> Step:
     """Delete a pod when its time has come. `due` stays the same until it tolerates all taints for ever, or there are none."""
     pod = view.get(PODS, key)
     node = view.get(NODES, ("", pod["spec"].get("nodeName") or "")) if pod else None
@@ -54,7 +55,11 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
         return Next(due, due - now)
     if not bugs.unseen_taints_stay and not (yield from _is_tainted(pod, node)):
         return None
-    yield from ended(pod, now, "DeletionByTaintManager", MESSAGE, is_forced=bugs.evicted_pods_forgotten)
+    # The timer has only the name, so it evicts a successor that is not cached yet (addConditionAndDeletePod).
+    latest = yield from sent_unless_gone(get(PODS.path(*key)))
+    if latest is None or (fixes.deletes_with_uid and latest["metadata"]["uid"] != pod["metadata"]["uid"]):
+        return None
+    yield from end_pod(fixes, latest, now, "DeletionByTaintManager", MESSAGE, is_forced=bugs.evicted_pods_forgotten)
     return None
 
 

@@ -83,6 +83,9 @@ def _fill(secret: Object, account: Object, certificate: str) -> Work:
     wanted = {"ca.crt": certificate, "namespace": data.get("namespace") or b64encode(metadata["namespace"].encode()).decode()}
     if data.get("token") and data | wanted == data:
         return
+    latest = yield from sent_unless_gone(get(SECRETS.path(*key_of(secret))))
+    if latest is None or latest["metadata"]["resourceVersion"] != metadata["resourceVersion"]:
+        return  # Its event is still to come (generateTokenIfNeeded).
     if not data.get("token"):
         reference = {"apiVersion": "v1", "kind": "Secret", "name": metadata["name"], "uid": metadata["uid"]}
         path = f"{SERVICE_ACCOUNTS.path(*key_of(account))}/token"
@@ -94,11 +97,15 @@ def _fill(secret: Object, account: Object, certificate: str) -> Work:
 
 
 def _forget(account: Object, secret: str) -> Work:
-    """Remove a token that is gone from those that its account lists."""
-    secrets = account.get("secrets") or []
-    if any(each.get("name") == secret for each in secrets):
-        left = [each for each in secrets if each.get("name") != secret]
-        yield from sent_unless_gone(replace(SERVICE_ACCOUNTS.path(*key_of(account)), account | {"secrets": left}))
+    """Remove a token that is gone from those that its account lists (removeSecretReference)."""
+    path = SERVICE_ACCOUNTS.path(*key_of(account))
+    latest = yield from sent_unless_gone(get(path))
+    if latest is None or latest["metadata"]["uid"] != account["metadata"]["uid"]:
+        return
+    secrets = latest.get("secrets") or []
+    left = [each for each in secrets if each.get("name") != secret]
+    if left != secrets:
+        yield from sent_unless_gone(replace(path, latest | {"secrets": left}))
 
 
 def _annotation(value: Object, name: str) -> str:

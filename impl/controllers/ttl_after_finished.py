@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.impl.client.controller import Controller, Next, Step, Watched, sent
+from kubeproof.impl.client.controller import Controller, Next, Step, Watched, sent_unless_gone
 from kubeproof.impl.client.requests import JOBS, Object, delete, get
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key, View
@@ -16,9 +16,13 @@ def _reconcile(view: View, _memory: None, key: Key, now: float) -> Step:
         return None
     if end > now:
         return Next(after_s=end - now)
-    fresh = yield from sent(get(JOBS.path(*key)))  # the time may have been changed in the meantime
-    if fresh["metadata"]["uid"] == job["metadata"]["uid"] and (_end(fresh) or now + 1) <= now:
-        yield delete(JOBS.path(*key), job["metadata"]["uid"], propagationPolicy="Foreground")
+    fresh = yield from sent_unless_gone(get(JOBS.path(*key)))  # the time may have been changed in the meantime
+    end = None if fresh is None else _end(fresh)
+    if fresh is None or end is None:
+        return None
+    if end > now:
+        return Next(after_s=end - now)
+    yield from sent_unless_gone(delete(JOBS.path(*key), fresh["metadata"]["uid"], propagationPolicy="Foreground"))
     return None
 
 

@@ -18,7 +18,7 @@ from kubeproof.impl.client.requests import (
     STORAGE_CLASSES,
     Object,
     Resource,
-    delete,
+    delete_by_name,
     get,
     replace,
 )
@@ -220,7 +220,10 @@ def _release(volume: Object) -> Work:
     if _policy(volume) != "Delete" or is_deleted(volume) or PROVISIONED_BY in _annotations(volume):
         return  # whoever has provisioned a volume deletes it
     if (volume["spec"].get("hostPath") or {}).get("path", "").startswith(DELETABLE):
-        yield from sent_unless_gone(delete(_path(volume), volume["metadata"]["uid"]))
+        # The volume is read again, since it may have been bound anew (deleteVolumeOperation).
+        latest = yield from sent_unless_gone(get(_path(volume)))
+        if latest and latest["spec"].get("claimRef") == volume["spec"]["claimRef"]:
+            yield from sent_unless_gone(delete_by_name(_path(volume)))
     else:
         yield from _set_volume_phase(volume, "Failed")
 

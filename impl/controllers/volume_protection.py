@@ -36,6 +36,8 @@ def _protect_claim(view: View, _memory: None, key: Key, _now: float) -> Work:
     claim = view.get(PERSISTENT_VOLUME_CLAIMS, key)
     if claim and is_deleted(claim) and CLAIM in _finalizers(claim) and not (yield from _is_used(view, key)):
         yield from _release(PERSISTENT_VOLUME_CLAIMS, key, claim, CLAIM)
+    elif claim:
+        yield from _restore(PERSISTENT_VOLUME_CLAIMS, key, claim, CLAIM)
 
 
 def _is_used(view: View, key: Key) -> Generator[Request, Response, bool]:
@@ -50,6 +52,15 @@ def _protect_volume(view: View, _memory: None, key: Key, _now: float) -> Work:
     volume = view.get(PERSISTENT_VOLUMES, key)
     if volume and is_deleted(volume) and VOLUME in _finalizers(volume) and volume["status"].get("phase") != "Bound":
         yield from _release(PERSISTENT_VOLUMES, key, volume, VOLUME)
+    elif volume:
+        yield from _restore(PERSISTENT_VOLUMES, key, volume, VOLUME)
+
+
+def _restore(resource: Resource, key: Key, value: Object, finalizer: str) -> Work:
+    """Add the finalizer to an object that has lost it, unless that is being deleted (NeedToAddFinalizer)."""
+    if not is_deleted(value) and finalizer not in _finalizers(value):
+        metadata = value["metadata"] | {"finalizers": [*_finalizers(value), finalizer]}
+        yield from sent_unless_gone(replace(resource.path(*key), value | {"metadata": metadata}))
 
 
 def _release(resource: Resource, key: Key, value: Object, finalizer: str) -> Work:

@@ -5,5 +5,5 @@ bugs: [outage_leaves_taint]
 expected: violated
 property: no_eviction_in_an_outage
 distinct:
-  - {size: {}, states: 49}
+  - {size: {}, states: 22}
 bug: {}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: accounts, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 253}
+  - {size: {}, states: 294}

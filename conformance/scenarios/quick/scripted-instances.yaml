@@ -3,4 +3,4 @@ system: scripted
 options: {script: instances, races: true, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 193}
+  - {size: {}, states: 241}

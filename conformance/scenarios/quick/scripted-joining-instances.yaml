@@ -3,4 +3,4 @@ system: scripted
 options: {script: joining-instances}
 expected: holds
 distinct:
-  - {size: {}, states: 45}
+  - {size: {}, states: 46}

@@ -4,4 +4,4 @@ options: {script: late-heartbeats, delays: true, crashes: true}
 expected: holds
 refines: [nodes]
 distinct:
-  - {size: {}, states: 126}
+  - {size: {}, states: 133}

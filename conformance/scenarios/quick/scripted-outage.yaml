@@ -3,4 +3,4 @@ system: scripted
 options: {script: outage}
 expected: holds
 distinct:
-  - {size: {}, states: 127}
+  - {size: {}, states: 131}

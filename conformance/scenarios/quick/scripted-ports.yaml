@@ -4,4 +4,4 @@ options: {script: ports, breaks: true, errors: true}
 expected: holds
 refines: [filters]
 distinct:
-  - {size: {}, states: 177}
+  - {size: {}, states: 181}

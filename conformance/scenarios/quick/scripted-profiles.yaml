@@ -3,4 +3,4 @@ system: scripted
 options: {script: profiles, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 31}
+  - {size: {}, states: 33}

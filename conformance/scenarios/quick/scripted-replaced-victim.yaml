@@ -4,4 +4,4 @@ system: scripted
 options: {script: replaced-victim, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 31}
+  - {size: {}, states: 37}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: routes, delays: true, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 191}
+  - {size: {}, states: 193}

@@ -4,4 +4,4 @@ options: {script: scheduled-replicas, crashes: true, errors: true}
 expected: holds
 refines: [control_plane, conditional_binding]
 distinct:
-  - {size: {}, states: 213}
+  - {size: {}, states: 212}

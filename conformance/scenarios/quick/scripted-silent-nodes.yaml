@@ -3,4 +3,4 @@ system: scripted
 options: {script: silent-nodes, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 174}
+  - {size: {}, states: 159}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: taints, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 98}
+  - {size: {}, states: 79}

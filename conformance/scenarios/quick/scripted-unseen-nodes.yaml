@@ -3,4 +3,4 @@ system: scripted
 options: {script: unseen-nodes}
 expected: holds
 distinct:
-  - {size: {}, states: 47}
+  - {size: {}, states: 40}

@@ -384,7 +384,7 @@ class Execution(Processes):
         violated = {id_: describe(finding) for id_, finding in findings.items() if is_violated(finding)}
         objects, now, violation = self.history.objects, self.history.now, "; ".join(violated.values())
         self.steps.append(Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation))
-        if violated:
+        if violated.keys() - {rule.id for rule in self._script.hazards}:
             raise _Violated
 
 

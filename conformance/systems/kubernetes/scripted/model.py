@@ -90,10 +90,16 @@ def model(
     breaks: bool = False,
     crashes: bool = False,
     errors: bool = False,
+    fixed: bool = False,
 ) -> Model:
-    """Build the model of a script. An execution has at most so many `faults`, of the kinds that are switched on."""
+    """Build the model of a script. An execution has at most so many `faults`, of the kinds that are switched on.
+
+    A script with hazards can be `fixed`: its processes are then better than the release, and must avoid the hazards.
+    """
+    released = SCRIPTS[script]()
+    explored = (released.fixed or released) if fixed else released
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
-    executions = Executions(SCRIPTS[script](), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults)
+    executions = Executions(explored, frozenset([kind for kind, is_on in chosen.items() if is_on]), faults)
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
     return Model(
@@ -103,6 +109,11 @@ def model(
         always=tuple([_never_violated(id_, sentence) for id_, sentence in (rules | idle).items()]),
         sometimes=tuple(map(_tested, rules)),
         observable=tuple([_hazard(rule) for rule in executions.script.hazards]),
+        preventions={
+            rule.id: "no setting of Kubernetes; --set fixed=true explores the components with a fix"
+            for rule in explored.hazards
+            if explored.fixed
+        },
         describe=executions.describe,
         narrate=executions.narrate,
         bounds={FAULTS: faults},

@@ -1,4 +1,4 @@
-"""Starts the processes of a script. None of them has a documented bug."""
+"""Starts the processes of a script."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.node import NO_BUGS, Kubelet, Machine
 from kubeproof.impl.node.kubelet import pods_controller
 from kubeproof.impl.scheduler import SchedulerProcess
-from kubeproof.impl.scheduler.bugs import NO_BUGS as NO_SCHEDULER_BUGS
 
 SCHEDULER, KUBELET = "kube-scheduler", "kubelet/"
 
@@ -27,7 +26,7 @@ def starts(script: Script, history: History) -> dict[str, Start]:
     if script.cloud_controllers:
         found[USER_AGENT] = partial(ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT)
     if script.scheduler:
-        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler, bugs=NO_SCHEDULER_BUGS)
+        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler)
     for node, machine in history.machines.items():
         found[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
     return found

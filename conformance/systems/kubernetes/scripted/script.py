@@ -121,6 +121,13 @@ class Script(NamedTuple):
     flags: Flags = Flags()
     hazards: Sequence[Rule] = ()
     """The rules that Kubernetes does not keep under this script. They are reported as hazards, and never as holding."""
+    fixed: Script | None = None
+    """The same script with processes that are better than the release, and keep these rules as well."""
+
+    def as_released(self, hazards: Sequence[Rule], **processes: Any) -> Script:
+        """Return the script with the processes of the release in place of fixed ones, so that some rules become hazards."""
+        rules = [rule for rule in self.rules if rule not in hazards]
+        return self._replace(rules=rules, hazards=hazards, fixed=self, **processes)
 
 
 def send(method: str, resource: Resource, name: Name, body: Any = None, subresource: str = "", content_type: str = "") -> Send:

@@ -20,7 +20,17 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     report,
     workload,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, create, delete, patch, racing, send
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Delay,
+    Script,
+    Send,
+    create,
+    delete,
+    patch,
+    racing,
+    send,
+)
 from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, PODS, REPLICA_SETS, RESOURCE_QUOTAS, SERVICES, Resource
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.resource_quota import resource_quota
@@ -113,6 +123,17 @@ def quotas() -> Script:
     return Script(rules, [ACCOUNT, quota], actions, [resource_quota(OPTIONS)])
 
 
+def recounted_quota() -> Script:
+    """A ResourceQuota is recounted while the controller has not observed the pod that uses it up. Then a second pod comes."""
+    quota = create(RESOURCE_QUOTAS, "quota", spec={"hard": {"pods": "1", "configmaps": "1"}})
+    setup = ACCOUNT, quota, create(CONFIG_MAPS, "old")
+    actions = [
+        *(Delay(["pods"]), pod("first"), delete(CONFIG_MAPS, "old"), pod("second")),
+        Converge(OPTIONS.resource_quota_sync_period),
+    ]
+    return Script([api.quotas_show_the_usage], setup, actions, [resource_quota(OPTIONS)], hazards=[api.quotas_are_kept])
+
+
 def addresses() -> Script:
     """Services compete for a cluster IP and a node port, also when one is changed or deleted."""
 
@@ -153,4 +174,4 @@ def admission() -> Script:
     return Script([api.pods_are_admissible, api.namespaces_are_open], setup, actions)
 
 
-SCRIPTS = updates, subresources, quotas, addresses, admission
+SCRIPTS = updates, subresources, quotas, recounted_quota, addresses, admission

@@ -230,7 +230,9 @@ def queued_pods() -> Script:
 def replaced_victim() -> Script:
     """The victim of a preemption is replaced by a pod of the same name and a higher priority."""
     script = scheduling(_full_node(), _urgent("urgent"), racing(remove("low"), _urgent("low", nodeName="a")))
-    return script._replace(rules=[], hazards=[placement.victims_make_way])
+    assert script.scheduler
+    fixed = script._replace(rules=[placement.victims_make_way], scheduler=script.scheduler._replace(preempts_with_uid=True))
+    return fixed.as_released([placement.victims_make_way], scheduler=script.scheduler)
 
 
 SCRIPTS = churn, churn_of_priorities, assumed_pods, missed_deletions, queued_pods, replaced_victim

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE, at
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import cloud, placement
-from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, what_is_foreign_stays
 from kubeproof.conformance.systems.kubernetes.rules.volumes import (
     claims_are_provisioned,
     claims_get_their_own_volume,
@@ -50,10 +51,12 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.restrictions import grow
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import CONTROLLERS
+from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES, STORAGE_CLASSES
-from kubeproof.impl.cloud import node_lifecycle, services, volumes
+from kubeproof.impl.cloud import Cloud, node_lifecycle, services, volumes
 from kubeproof.impl.cloud import nodes as node_controller
 from kubeproof.impl.cloud import routes as route_controller
+from kubeproof.impl.cloud.bugs import AS_RELEASED, NO_BUGS, Bugs
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
 from kubeproof.impl.cloud.resources import Disk, Instance, Route
@@ -85,6 +88,10 @@ def balancers() -> Script:
     return Script(rules, [node("a")], actions, cloud_controllers=lambda its: [services.controller(its)])
 
 
+def _route_controllers(its: Cloud) -> list[Controller]:
+    return [route_controller.controller(its, 10, "10.0.0.0/16", AS_RELEASED)]
+
+
 def routes() -> Script:
     """A node joins just as its old route is looked at, and another leaves. The cloud has a route that is not for pods."""
     found = Route("10.0.2.0/24", "b", "old"), Route("192.168.0.0/24", "gateway", "foreign")
@@ -94,7 +101,7 @@ def routes() -> Script:
         *(delete(NODES, "a"), Converge(20)),
     ]
     rules = cloud.routes_stay, cloud.available_networks_have_routes
-    return Script(rules, setup, actions, cloud_controllers=lambda its: [route_controller.controller(its, 10, "10.0.0.0/16")])
+    return Script(rules, setup, actions, cloud_controllers=_route_controllers)
 
 
 def instances() -> Script:
@@ -110,7 +117,9 @@ def instances() -> Script:
     fail = together(*(report_node(name, "Unknown") for name in ("new", *names[:3])))
     actions = fail, Wait(5), racing(delete(NODES, "gone"), node("gone", providerID="demo://gone")), Wait(5)
     rules = cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay
-    return Script(rules, setup, actions, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5)])
+    fixed = Script(rules, setup, actions, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5)])
+    hazards = cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay
+    return fixed.as_released(hazards, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5, AS_RELEASED)])
 
 
 def disks() -> Script:
@@ -217,7 +226,7 @@ def refused_balancers() -> Script:
         *(_cloud_refuses("GetLoadBalancer"), delete(SERVICES, "web"), _cloud_refuses("EnsureLoadBalancerDeleted"), Wait(6)),
         *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
-    rules = *CONDUCT, cloud.balancers_have_a_service, cloud.services_have_their_balancer
+    rules = what_is_foreign_stays, cloud.balancers_have_a_service, cloud.services_have_their_balancer
     return Script(rules, setup, actions, cloud_controllers=lambda its: [services.controller(its)])
 
 
@@ -245,8 +254,8 @@ def refused_routes() -> Script:
         _cloud_refuses(),
         Converge(20),
     ]
-    rules = *CONDUCT, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
-    return Script(rules, [], actions, cloud_controllers=lambda its: [route_controller.controller(its, 10, "10.0.0.0/16")])
+    rules = what_is_foreign_stays, cloud.routes_stay, cloud.available_networks_have_routes, cloud.routes_lead_to_their_nodes
+    return Script(rules, [], actions, cloud_controllers=_route_controllers)
 
 
 def joining_instances() -> Script:
@@ -270,17 +279,17 @@ def joining_instances() -> Script:
         *(_cloud_refuses(), Converge(10), report_node("a", "True"), Converge(10)),
     ]
     rules = (
-        *CONDUCT,
+        what_is_foreign_stays,
         cloud.nodes_get_the_facts_of_their_instance,
         *(cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay),
         cloud.stopped_instances_have_a_taint,
     )
-    return Script(
-        rules,
-        [],
-        actions,
-        cloud_controllers=lambda its: [*node_controller.controllers(its, 300), node_lifecycle.controller(its, 5)],
-    )
+
+    def controllers(bugs: Bugs, its: Cloud) -> list[Controller]:
+        return [*node_controller.controllers(its, 300), node_lifecycle.controller(its, 5, bugs)]
+
+    fixed = Script(rules, [], actions, cloud_controllers=partial(controllers, NO_BUGS))
+    return fixed.as_released([cloud.uninitialized_nodes_stay], cloud_controllers=partial(controllers, AS_RELEASED))
 
 
 def stranded_disks() -> Script:
@@ -308,7 +317,12 @@ def stranded_disks() -> Script:
         *(remove("first"), remove("second"), Wait(30), _cloud_refuses("DetachDisk"), out_of_service, Wait(2)),
         *(_cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
     ]
-    rules = *CONDUCT, cloud.disks_have_one_node, cloud.disks_in_use_stay_attached, cloud.attached_disks_have_an_attachment
+    rules = (
+        what_is_foreign_stays,
+        cloud.disks_have_one_node,
+        cloud.disks_in_use_stay_attached,
+        cloud.attached_disks_have_an_attachment,
+    )
     return Script(rules, setup, actions, cloud_controllers=volumes.controllers)
 
 

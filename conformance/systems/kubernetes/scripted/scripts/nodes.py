@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.rules import nodes
-from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT, what_is_foreign_stays
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, remove, report, report_node, taint
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
@@ -26,7 +26,8 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 from kubeproof.conformance.systems.kubernetes.scripted.walks import one_of, walk
 from kubeproof.impl.client.requests import NODES, PODS
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
+from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
 from kubeproof.impl.controllers.node_ipam import node_ipam
 from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
@@ -54,7 +55,7 @@ def silent_nodes() -> Script:
         *(_connection("c", is_cut_off=True), Wait(70), _connection("abc", is_cut_off=False), Converge(20)),
     ]
     rules = *FAILURES, nodes.evictions_are_slow, nodes.taints_follow_readiness
-    controllers = node_lifecycle(OPTIONS, Bugs()), NODE_CONDITIONS
+    controllers = node_lifecycle(OPTIONS, AS_RELEASED), NODE_CONDITIONS
     setup = ACCOUNT, pod("web", nodeName="a")
     return Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True, disturbed=["leases"])
 
@@ -70,8 +71,10 @@ def late_heartbeats() -> Script:
         Wait(40),
         Converge(55),
     )
-    rules, controllers = [nodes.only_silent_nodes_are_unknown], [node_lifecycle(OPTIONS, Bugs())]
-    return Script(rules, [], actions, controllers, kubelets="ab", has_heartbeats=True, disturbed=("leases", "nodes/status"))
+    rules = [nodes.only_silent_nodes_are_unknown]
+    disturbed = "leases", "nodes/status"
+    fixed = Script(rules, [], actions, [node_lifecycle(OPTIONS, Bugs())], kubelets="ab", has_heartbeats=True, disturbed=disturbed)
+    return fixed.as_released(rules, controllers=[node_lifecycle(OPTIONS, AS_RELEASED)])
 
 
 def zones() -> Script:
@@ -88,7 +91,7 @@ def zones() -> Script:
     # No kubelet renews a Lease, so the nodes that have reported once get all the time that the script takes.
     options = OPTIONS._replace(node_monitor_grace_period=1000, large_cluster_size_threshold=nodes.LARGE)
     rules = *FAILURES, nodes.zones_limit_evictions, nodes.foreign_taints_stay
-    return Script(rules, setup, actions, [node_lifecycle(options, Bugs())])
+    return Script(rules, setup, actions, [node_lifecycle(options, AS_RELEASED)])
 
 
 def taints() -> Script:
@@ -114,15 +117,18 @@ def taints() -> Script:
         Converge(),
         *(tainted("a", "NoExecute"), Converge(25)),
     ]
-    return Script(EVICTIONS, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
+    fixed = Script(EVICTIONS, setup, actions, [taint_eviction(Bugs())], disturbed=["nodes"])
+    return fixed.as_released([nodes.evicted_for_a_taint], controllers=[taint_eviction(AS_RELEASED)])
 
 
 def outage() -> Script:
     """One node becomes unreachable, and loses its pod. Then both others do, for longer than a pod tolerates."""
     setup = ACCOUNT, pod("web", nodeName="a"), pod("db", nodeName="c")
     actions = _connection("c", is_cut_off=True), Wait(360), _connection("ab", is_cut_off=True), Wait(360)
+    rules = [nodes.outage_evicts_nobody]
     controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(Bugs())
-    return Script([nodes.outage_evicts_nobody], setup, actions, controllers, kubelets="abc", has_heartbeats=True)
+    fixed = Script(rules, setup, actions, controllers, kubelets="abc", has_heartbeats=True)
+    return fixed.as_released(rules, controllers=[node_lifecycle(OPTIONS, AS_RELEASED), taint_eviction(AS_RELEASED)])
 
 
 def stranded_pods() -> Script:
@@ -158,7 +164,7 @@ def ended_pods() -> Script:
 def ranges() -> Script:
     """Nodes join and leave a cluster that has four ranges of pod addresses."""
     flags = Flags(cluster_cidr="10.0.0.0/22")
-    controller = node_ipam(OPTIONS._replace(cluster_cidr=flags.cluster_cidr), Bugs())
+    controller = node_ipam(OPTIONS._replace(cluster_cidr=flags.cluster_cidr), AS_RELEASED)
     joins = [create(NODES, name) for name in "edcba"]
     actions = together(*joins[1:3]), racing(joins[3]), joins[4], delete(NODES, "d"), create(NODES, "f"), Converge(5)
     return Script([nodes.ranges_are_disjoint, nodes.nodes_get_ranges], joins[:1], actions, [controller], flags=flags)
@@ -202,8 +208,10 @@ def unseen_nodes() -> Script:
         *(node("new"), pod("new", nodeName="new"), pod("lost", nodeName="lost"), Wait(65)),
         *(Fail("GET", "nodes"), Wait(25), Converge(30)),
     ]
-    rules = *CONDUCT, *EVICTIONS, nodes.only_stranded_pods_are_collected
-    return Script(rules, setup, actions, [taint_eviction(Bugs()), pod_garbage_collector(OPTIONS)])
+    rules = what_is_foreign_stays, *EVICTIONS, nodes.only_stranded_pods_are_collected
+    collector = pod_garbage_collector(OPTIONS)
+    fixed = Script(rules, setup, actions, [taint_eviction(Bugs(), Fixes(deletes_with_uid=True)), collector])
+    return fixed.as_released([nodes.evicted_for_a_taint], controllers=[taint_eviction(AS_RELEASED), collector])
 
 
 def reporting_nodes() -> Script:
@@ -231,7 +239,7 @@ def reporting_nodes() -> Script:
         nodes.only_pods_of_failed_nodes_are_unready,
     )
     setup = ACCOUNT, *[action for name in "abcd" for action in (node(name), pod(name, nodeName=name), report(name))]
-    return Script(rules, setup, actions, [node_lifecycle(OPTIONS, Bugs()), NODE_CONDITIONS])
+    return Script(rules, setup, actions, [node_lifecycle(OPTIONS, AS_RELEASED), NODE_CONDITIONS])
 
 
 SCRIPTS = (

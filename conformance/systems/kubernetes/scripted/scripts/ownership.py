@@ -60,7 +60,7 @@ from kubeproof.impl.client.requests import (
     STATEFUL_SETS,
     Resource,
 )
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
@@ -95,7 +95,7 @@ def _owners(*secrets: str, blocks: bool = False) -> Object:
 
 
 def _collecting(rules: Sequence[Rule], setup: Sequence[Action], *actions: Action) -> Script:
-    collector = garbage_collector(Bugs())
+    collector = garbage_collector(AS_RELEASED)
     watches = tuple([watched for watched in collector.watches if watched.resource in (SECRETS, CONFIG_MAPS, DEFINITIONS)])
     return Script(rules, setup, [*actions, Converge(1)], [collector._replace(watches=watches)])
 
@@ -174,7 +174,7 @@ def reused_namespace() -> Script:
         Wait(6),
     )
     rules = ownership.only_deleted_namespaces_are_emptied, ownership.foreign_finalizers_stay
-    return Script(rules, setup, actions, [namespace_controller(Bugs())])
+    return Script(rules, setup, actions, [namespace_controller(AS_RELEASED)])
 
 
 def namespaces() -> Script:
@@ -183,8 +183,9 @@ def namespaces() -> Script:
     released = patch(SECRETS, "old/held", metadata={"finalizers": None})
     actions = delete(NAMESPACES, "old"), Wait(6), remove("old/slow"), Wait(17), released, Converge(30)
     rules = *EMPTIED, ownership.namespaces_are_furnished, ownership.remaining_objects_shown
-    controllers = namespace_controller(Bugs()), SERVICE_ACCOUNT, root_certificates(OPTIONS)
-    return Script(rules, setup, actions, controllers, disturbed=("pods", "secrets"))
+    others = SERVICE_ACCOUNT, root_certificates(OPTIONS)
+    fixed = Script(rules, setup, actions, [namespace_controller(Bugs()), *others], disturbed=("pods", "secrets"))
+    return fixed.as_released([ownership.remaining_objects_shown], controllers=[namespace_controller(AS_RELEASED), *others])
 
 
 def accounts() -> Script:
@@ -210,7 +211,7 @@ def accounts() -> Script:
         *(together(role("pods", WEB), role("nodes", WEB), role("secrets", {})), delete(CLUSTER_ROLES, "nodes"), Converge(1)),
     ]
     rules = ownership.tokens_stay, ownership.roles_aggregate_what_they_select
-    return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), ROLE_AGGREGATION])
+    return Script(rules, setup, actions, [tokens(OPTIONS, AS_RELEASED), ROLE_AGGREGATION])
 
 
 def collector_walk() -> Script:
@@ -296,7 +297,7 @@ def lingering_namespace() -> Script:
         *(Fail("GET", "configmaps"), Wait(60), Fail("DELETE", "secrets"), Wait(120), Converge(1000)),
     ]
     rules = *CONDUCT, *EMPTIED
-    return Script(rules, setup, actions, [namespace_controller(Bugs())])
+    return Script(rules, setup, actions, [namespace_controller(AS_RELEASED)])
 
 
 def lookalikes() -> Script:
@@ -324,7 +325,7 @@ def lookalikes() -> Script:
         Converge(5),
     ]
     rules = *CONDUCT, ownership.tokens_stay, ownership.ephemeral_claims_go_with_their_pod
-    return Script(rules, setup, actions, [tokens(OPTIONS, Bugs()), EPHEMERAL_VOLUME])
+    return Script(rules, setup, actions, [tokens(OPTIONS, AS_RELEASED), EPHEMERAL_VOLUME])
 
 
 SCRIPTS = (

@@ -8,7 +8,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import readiness
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
-from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, what_is_foreign_stays
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     evict,
@@ -181,7 +181,7 @@ def endpoint_walk() -> Script:
         setup.append(_addressed(name, labels, f"10.1.0.{number}", BYSTANDER))
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
     actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
-    return Script([*CONDUCT, readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS)
+    return Script([what_is_foreign_stays, readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS)
 
 
 SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, lagging_budget, endpoint_walk

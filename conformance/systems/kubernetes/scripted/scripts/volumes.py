@@ -7,7 +7,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import ownership, volumes
-from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT
+from kubeproof.conformance.systems.kubernetes.rules.conduct import CONDUCT, what_is_foreign_stays
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
@@ -114,7 +114,7 @@ def volume_walk() -> Script:
         claim("waiting", storageClassName="late"),
         *walk(40, (new_volume, new_claim, deleted), faults),
     )
-    rules = *CONDUCT, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual
+    rules = what_is_foreign_stays, *BINDING, volumes.data_is_retained, volumes.bindings_are_mutual
     return Script(rules, [namespace("other"), late_class("late")], actions, CONTROLLERS)
 
 

@@ -38,8 +38,10 @@ def row_of(rule: str) -> list[str]:
 
 def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
     whole, scenario = SCRIPTS[script](), load(f"scripted-{script}")
+    if whole.fixed and any(hazard.id == rule for hazard in whole.hazards):
+        whole = whole.fixed
     listed = [found for found in whole.rules if found.id == rule]  # A script may leave its caches less lag.
-    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [all_rules()[rule]]))
+    monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=listed or [all_rules()[rule]], hazards=()))
     scenario.refines, scenario.distinct = [], []
     return explore_scenario(script, scenario, Limits())
 
@@ -54,8 +56,25 @@ def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest
     assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
 
 
+@pytest.mark.parametrize("script", [name for name, make in SCRIPTS.items() if make().hazards])
+def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
+    script: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    released = explore(f"scripted-{script}", (), Limits())
+    hazards = {rule.id for rule in SCRIPTS[script]().hazards}
+    assert {each["id"] for each in released.details["observable"] if each["steps"]} == hazards
+    assert hazards.isdisjoint(released.details["properties"])
+    if SCRIPTS[script]().fixed:
+        scenario = load(f"scripted-{script}", ["fixed=true"])
+        scenario.distinct = []
+        fixed = explore_scenario(script, scenario, Limits())
+        assert fixed.verdict is Verdict.HOLDS
+        assert hazards <= {*fixed.details["properties"]}
+
+
 def test_each_rule_has_a_mistake() -> None:
-    listed = {rule.id for script in SCRIPTS.values() for rule in script().rules}
+    listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
     assert listed | {*all_rules()} <= {rule for rule, *_ in ROWS}
 
 
@@ -64,7 +83,7 @@ def test_each_rule_has_a_reason() -> None:
 
 
 def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
-    listed = {rule.id for script in SCRIPTS.values() for rule in script().rules}
+    listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
     unlisted = [(rule, row_of(rule)[1]) for rule in all_rules().keys() - listed]
     for rule, script in [("only_own_pods_are_bound", "scheduled-replicas"), *unlisted]:
         with monkeypatch.context() as context:
