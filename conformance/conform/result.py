@@ -88,7 +88,7 @@ def _list_hazards(campaign: ComponentCampaign) -> Iterator[dict[str, Any]]:
                 "effect": hazard.effect,
                 "when": sorted(hazard.when),
                 "see": hazard.see,
-                "fault": ", then ".join(describe(each, kinds) for each in cases[0].faults) or None,
+                "fault": ", then ".join(describe(each, kinds, campaign.operator.title) for each in cases[0].faults) or None,
                 "faults": [*map(str, cases)],
                 "replay": shlex.join(campaign.replay_words(cases[0], name)),
             }

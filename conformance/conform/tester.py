@@ -100,7 +100,7 @@ def _explain(record: Record, name: str, step: int) -> Finding:
     finding = invariant(name, step)
     for entry in record.timeline:
         if (entry.kind, entry.text) == ("violation", _state_violation(name)):
-            write = describe_write(record.writes[entry.position - 1], record.test)
+            write = describe_write(record.writes[entry.position - 1], record)
             return finding._replace(effect=f"{finding.effect}, when {write.text}")
     return finding._replace(effect=f"the invariant {name} is not met once step {step} has converged")
 

@@ -9,7 +9,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
+from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
@@ -78,7 +78,7 @@ def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
         "property": finding.property,
         "effect": finding.effect,
         "step": finding.step,
-        "fault": ", then ".join(describe(each, record.kinds) for each in first.case.faults) or None,
+        "fault": ", then ".join(describe(each, record.kinds, record.title) for each in first.case.faults) or None,
         "faults": [str(each.case) for each in (first, *(each for each in members if each is not first))],
         "kinds": [*dict.fromkeys(each.case.kinds for each in members)],
         "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "cluster")])],
@@ -99,9 +99,7 @@ def simplest(members: Sequence[Entry]) -> Entry:
 def timeline(record: Record) -> Iterator[Event]:
     """All writes, steps, faults and lines of the log, in their order. The writes of the user are the steps."""
     entries = ((each.position, 0, Event(each.step, each.kind, shortened(each.text))) for each in record.timeline)
-    writes = (
-        (position, 1, describe_write(each, record.test)) for position, each in enumerate(record.writes) if each.actor != USER
-    )
+    writes = ((position, 1, describe_write(each, record)) for position, each in enumerate(record.writes) if each.actor != USER)
     return (event for _, _, event in merge(entries, writes, key=lambda each: each[:2]))
 
 
@@ -128,7 +126,7 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
                 yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
 
 
-def describe_write(write: RecordedWrite, test: OperatorTest) -> Event:
+def describe_write(write: RecordedWrite, record: Record) -> Event:
     """Return who has done what to which object."""
     change = of_change(write.old, write.new)
     if write.old and not write.new and write.verb in ("update", "patch"):
@@ -138,7 +136,7 @@ def describe_write(write: RecordedWrite, test: OperatorTest) -> Event:
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:
         return Event(write.step, "cluster", sentence(write.actor, [change]))
-    text = sentence(test.actor(write.replica), [change])
+    text = sentence(record.test.actor(write.replica, record.title), [change])
     return Event(write.step, OPERATOR, f"{text}; it has observed only a predecessor" if write.hits_newer_uid else text)
 
 

@@ -12,6 +12,7 @@ CONDITIONS: tuple[Condition, ...] = get_args(Condition)
 OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
     "kill-before": ("restart",),
     "kill-after": ("restart",),
+    "outage": ("restart",),
     "down": ("restart",),
     "reject": ("error",),
     "lose-response": ("error",),
@@ -21,6 +22,7 @@ OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
     "stale-restart": ("stale-cache", "restart"),
     # The successor starts without the memory of its predecessor, whose cache is as old as the pause.
     "pause": ("former-leader", "stale-cache", "restart"),
+    "freeze": ("former-leader", "stale-cache", "restart"),
 }
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness import record as raw
@@ -16,6 +16,7 @@ CREATED, DELETED = "created", "deleted"
 AUTHORS = OPERATOR, USER
 PLACED = frozenset({"VolumeAttachment"})
 """How many objects of these kinds the built-in controllers create depends on the nodes to which pods are bound."""
+WITH_DATA = frozenset({"PersistentVolume", "PersistentVolumeClaim"})
 
 
 class Rewrite(NamedTuple):
@@ -75,7 +76,7 @@ class Observation(NamedTuple):
                 followed += 1
             states.append(None if state is None else (known or {}).get(step) or observer.state(state))
         normaliser = observer.normaliser
-        counts, undone = _counts(record.writes, normaliser)
+        counts, undone = _counts(record.writes, normaliser, {each.step for each in record.test.faults if each.kind == "freeze"})
         made = (normaliser.name(each.new) for each in record.writes if each.new and not each.old and each.actor not in AUTHORS)
         newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
         rewrites = [*_rewrites(record.writes, normaliser)]
@@ -100,20 +101,28 @@ def subject_of(write: RecordedWrite) -> Object:
     return write.new or write.old or {}
 
 
-def _counts(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
+def _counts(
+    writes: Sequence[RecordedWrite], normaliser: Normaliser, frozen_steps: Container[int]
+) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
     """Count creations and deletions, except for two that no operator can avoid, and their dependents.
 
     A cache may still have an owner that is deleted, and the garbage collector removes what is created for it. And nothing fences
-    a former leader, whose successor can only remove what it creates.
+    a former leader, whose successor can only remove what it creates. One that resumes with a lagging watch undoes the work
+    of its successor, so in the rest of such a step only the deletion of data counts.
     """
     counts: Counter[tuple[str, str]] = Counter()
     removed = {write.old["metadata"]["uid"] for write in writes if write.old and not write.new}
     deleted: set[str] = set()
     excused: set[str] = set()
     undone, leader = set(), 0
+    contested_step = None
     for write in writes:
         value, leader = subject_of(write), max(leader, write.replica)
         metadata, name = value["metadata"], normaliser.name(value)
+        if 0 < write.replica < leader and write.step in frozen_steps:
+            contested_step = write.step
+        if write.step == contested_step and value["kind"] not in WITH_DATA:
+            excused.add(metadata["uid"])
         if not write.new or "deletionTimestamp" in metadata:
             deleted.add(metadata["uid"])
         if not write.old and any(owner["uid"] in deleted | excused for owner in metadata.get("ownerReferences") or ()):

@@ -168,7 +168,7 @@ def invariant(name: str, step: int) -> Finding:
 
 def of_rules(record: Record) -> Iterator[Finding]:
     """The findings that rules of Kubernetes are violated."""
-    for rule, (step, sentence) in record.violated_rules.items():
+    for rule, (step, sentence, _) in record.violated_rules.items():
         yield Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
 
 

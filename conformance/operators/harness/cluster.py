@@ -7,13 +7,14 @@ import json
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import chain
 from math import inf
 from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, Order
 from kubeproof.conformance.operators.harness.record import USER, Key, RecordedWrite, State
+from kubeproof.conformance.operators.harness.replacement import Replacement
+from kubeproof.conformance.operators.harness.rules import Rules
 from kubeproof.conformance.operators.harness.server import (
     LEADER,
     LEASES,
@@ -31,26 +32,24 @@ from kubeproof.conformance.serve.handler import Clock, Handler, present
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
-from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write, actor_of
-from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, rules_with
-from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, MACHINES, REFERENCE
+from kubeproof.conformance.systems.kubernetes.objects.fields import has
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN
+from kubeproof.impl.client import requests
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Running, Start
 from kubeproof.impl.client.requests import Resource, merge
 from kubeproof.impl.client.times import micro_timestamp, timestamp
 from kubeproof.impl.control_plane.components import cloud_of, machines
-from kubeproof.impl.control_plane.names import find_flag_names
-from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.node import Kubelet
-from kubeproof.impl.node.machine import POD_ADDRESSES
+from kubeproof.impl.node.heartbeats import LEASE_NAMESPACE
+from kubeproof.impl.node.machine import Machine
+from kubeproof.impl.node.pods import NodePod
 from kubeproof.impl.store.backend import Backend, Committed
 from kubeproof.impl.store.requests import PutRequest
 
@@ -74,8 +73,10 @@ FOLLOW_UP_S = 15
 
 REVISIONS_SKIPPED_MAX = 31
 """The seed shifts all resourceVersions, so that copies of them differ between tests without faults, too."""
-RULES = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES, REFERENCE))
-"""Those about converged states are never called: the clock does not jump to all timers, and a webhook may block a controller."""
+SETUP_AGE_S = HORIZON_S + 60
+"""The setup for a replaced component starts so far in the past, so that its jumps leave no time in the future."""
+CONTAINER_AGE_S = 3600
+"""A kubelet keeps its clock's offset for the life of a pod. With this one, no jump lets a container end in the future."""
 
 
 class Snapshot(NamedTuple):
@@ -88,6 +89,13 @@ class Snapshot(NamedTuple):
     objects: Mapping[Key, Object] = {}
     now: float = 0.0
     creations: Sequence[Write] = ()
+
+
+class _PunctualMachine(Machine):
+    """A machine whose clock is never ahead of real time. The cluster sets it back after each jump."""
+
+    def come(self, pod: Object, now: float) -> NodePod:
+        return super().come(pod, now)._replace(clock_s=self.clock_s - CONTAINER_AGE_S)
 
 
 class _Handler(Handler):
@@ -103,7 +111,10 @@ class _Handler(Handler):
 
 
 class Cluster:
-    """The API server's timestamps follow real time, as the operator's do. The time of the components passes only by `jump`."""
+    """The API server's timestamps follow real time, as the operator's do. The time of the components passes only by `jump`.
+
+    A replaced component compares the kubelets' timestamps with its own clock, so they then follow real time, too.
+    """
 
     def __init__(self, operator: Operator, snapshot: Snapshot, root_ca: str, order: Order = "forward", seed: int = 0) -> None:
         self.step = 0
@@ -111,7 +122,9 @@ class Cluster:
         self.locks: dict[Key, Object] = {}
         self.versions: list[int] = []
         """The revision of the store after each write."""
-        self.now = max(time.time(), snapshot.now)
+        is_setup = snapshot.content is None
+        self.replacement = Replacement(operator._replace(replaces=()) if is_setup else operator)
+        self.now = time.time() - SETUP_AGE_S if is_setup and operator.replaces else max(time.time(), snapshot.now)
         self._horizon = self._awake_until = self._follow_up = self.now
         self._rollout_at = 0.0
         self._store = store.Server.alone(backend=Backend(committed=snapshot.content))
@@ -120,11 +133,10 @@ class Cluster:
         self.objects = dict(snapshot.objects)
         self._base = dict(self.objects)
         self.machines = machines(operator.nodes)
-        cloud, flags = cloud_of(self.machines), Flags(DEFAULT.node_monitor_grace_period, POD_ADDRESSES)
-        self.monitor = Monitor(RULES, History(self.now, cloud, {each.name: each for each in self.machines}, flags=flags))
-        for write in snapshot.creations:
-            self.monitor.history.add(write)
-        self.violated_rules: dict[str, tuple[int, str]] = {}
+        if self.replacement.names:
+            self.machines = [_PunctualMachine(each.name, each.number) for each in self.machines]
+        cloud = cloud_of(self.machines)
+        self.rules = Rules(self.replacement, cloud, self.machines, snapshot.creations)
         clock = Clock(present)
         access, start = Access("RBAC"), run_events.Options(seed=seed, time=clock.time, revision=self.revision)
         # A snapshot has the uids of one generator, which no test may draw again.
@@ -133,17 +145,16 @@ class Cluster:
         self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
         # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
         is_reversed = order == "reverse"
-        replaced = {*operator.replaces, *chain.from_iterable(map(find_flag_names, operator.replaces))}
         starts = control_plane(
             self.machines,
             Random(0),
-            without=replaced,
+            without=self.replacement.names,
             root_ca=root_ca,
             rules=operator.images,
             is_reversed=is_reversed,
             cloud=cloud,
         )
-        self.components = Components([partial(self._started, each) for each in starts], self.handler, lambda: self.now)
+        self.components = Components([partial(self._started, each) for each in starts], self.handler, self._read_clock)
 
     @property
     def revision(self) -> int:
@@ -172,9 +183,7 @@ class Cluster:
 
     def snapshot(self) -> Snapshot:
         """What another cluster can start from."""
-        latest = [version.write for versions in self.monitor.history.store.latest.values() for version in versions.values()]
-        creations = [write._replace(old=None, request=NO_REQUEST) for write in latest if write.new]
-        return Snapshot(self._store.backend.written(), dict(self.objects), self.now, creations)
+        return Snapshot(self._store.backend.written(), dict(self.objects), self.now, self.rules.list_creations())
 
     def state(self) -> State:
         """The objects that differ from those at the beginning."""
@@ -199,6 +208,7 @@ class Cluster:
     def begin_step(self, number: int) -> None:
         """Count the following writes to a step."""
         self.step, self._horizon, self._follow_up = number, self.now + HORIZON_S, self.now + FOLLOW_UP_S
+        self.rules.step = number
 
     def stay_awake(self, seconds: float) -> None:
         """Let so much time pass although only periodic controllers have timers."""
@@ -222,6 +232,26 @@ class Cluster:
         self.now = (due if self.now < due < inf else self.now) + 0.001
         return True
 
+    def renew_node_leases(self) -> None:
+        """Send a heartbeat for each node that is not lost. Those of the kubelets come only when their clock jumps."""
+        renewal = {"spec": {"renewTime": micro_timestamp(time.time())}}
+        for machine in self.machines:
+            if not machine.is_cut_off:
+                request = merge(requests.LEASES.path(LEASE_NAMESPACE, machine.name), renewal)
+                self.begin(request, Origin(f"kubelet/{machine.name}", "patch"))
+
+    def has_unnoticed_loss(self) -> bool:
+        """Whether a lost node is still shown as ready."""
+        nodes = (self.objects.get(Key("nodes", "", machine.name)) for machine in self.machines if machine.is_cut_off)
+        return any(has(node, "Ready") for node in nodes)
+
+    def _read_clock(self) -> float:
+        """Return the time of the built-in components, before one takes a turn."""
+        if self.replacement.names:
+            for machine in self.machines:
+                machine.clock_s = time.time() - self.now
+        return self.now
+
     def _started(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:
         process = start(handle, notify)
         if isinstance(process, ControllerManager | Kubelet):
@@ -230,30 +260,19 @@ class Cluster:
 
     # ---- writes
 
-    def note_settled(self) -> None:
+    def note_settled(self, *, is_any_cache_stale: bool = False) -> None:
         """Note that no component has work. Unless one waits for a webhook, all their caches have the present state."""
-        self._check_rules(None)
+        self.rules.check_cloud(self.now)
         if not self.handler.is_waiting:
-            self.monitor.history.forget_until(inf)
-
-    def _check_rules(self, write: Write | None) -> None:
-        """Check the calls that the cloud has got meanwhile, and then a write."""
-        monitor, history = self.monitor, self.monitor.history
-        history.now = self.now
-        while history.cloud.changes:
-            call = history.cloud.changes.pop(0)
-            monitor.note(RULES.check_event(CLOUD, call, history), call)
-        if write:
-            monitor.add(write)
-        for id_, sentence in monitor.violations.items():
-            self.violated_rules.setdefault(id_, (self.step, sentence))
+            self.rules.note_settled(is_any_cache_stale=is_any_cache_stale)
 
     def _observe(self, change: Write) -> None:
         origin, key = ORIGIN.get() or Origin(USER, "apply"), key_of(change)
         if key.resource in UNRECORDED:
             return
-        # The operator is an actor of its own, whichever user agent it sends.
-        self._check_rules(change._replace(actor=actor_of(origin.actor), request=origin.request))
+        # An operator is an actor of its own, whichever user agent it sends.
+        actor = origin.controller or actor_of(origin.actor)
+        self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now)
         found = self.locks if is_lock(change) else self.objects
         old = found.pop(key, None)
         if change.new:

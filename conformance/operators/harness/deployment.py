@@ -74,8 +74,8 @@ class Deployment:
         except BaseException:
             endpoint.close()
             raise
-        actor = self._test.actor(number)
-        is_restart = number > 1 and actor == self._test.actor(number - 1)
+        actor = self._test.actor(number, self._log.title)
+        is_restart = number > 1 and actor == self._test.actor(number - 1, self._log.title)
         self._log.note("process", f"{actor} {'restarts' if is_restart else 'starts'}", number)
         self._is_starting = True
         self._lock_step.disturb()
@@ -110,7 +110,7 @@ class Deployment:
         if self._lock_step.silence.unchanged_s < limit_s:
             return bool(missing)
         if CONNECTED in missing:
-            problem = f"the operator has read no object of the cluster in $KUBECONFIG within {limit_s:g} s"
+            problem = f"{self._log.title} has read no object of the cluster in $KUBECONFIG within {limit_s:g} s"
             raise self._log.ended("no-start", problem, leader)
         return False
 
@@ -118,10 +118,10 @@ class Deployment:
         paused = [each for each in self._replicas if each.is_paused and not each.is_killed]
         if not (paused and self._is_starting):
             how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
-            self._log.note("process", f"{self._test.actor(leader.number)} {how}", leader)
+            self._log.note("process", f"{self._test.actor(leader.number, self._log.title)} {how}", leader)
             if self._is_starting and leader.number == 1:
-                raise self._log.ended("no-start", f"the operator {how} while it started", leader)
-            raise self._log.ended("exit", f"the operator {how}", leader)
+                raise self._log.ended("no-start", f"{self._log.title} {how} while it started", leader)
+            raise self._log.ended("exit", f"{self._log.title} {how}", leader)
         # Both want the same port or file, which two pods would not share.
         for each in (*paused, leader):
             self.kill(each)

@@ -5,26 +5,33 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Operator, Point
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, THE_OPERATOR, Fault, FaultKind, Operator, Point
 from kubeproof.conformance.operators.harness.record import USER, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.replacement import CRON_JOBS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import named
 
 AT_STEPS: tuple[FaultKind, ...] = ("hold", "expire", "down")
+SCHEDULED = ("jobs.batch", "cronjobs.batch/status")
+"""What the CronJob controller writes."""
+RESTS_MAX = 2
+"""A frozen component also resumes at the first so many rests within a step. Later ones repeat them for the next pod."""
 SENTENCES: dict[FaultKind, str] = {
-    "kill-before": "the operator is killed before it {writes}",
-    "kill-after": "the operator is killed after it {writes}",
-    "reject": "the API server responds with 500 when the operator tries to {write}",
-    "lose-response": "the operator {writes}, but the API server responds with 504",
-    "lag": "all watches of the operator lag once it {writes}",
+    "kill-before": "{title} is killed before it {writes}",
+    "kill-after": "{title} is killed after it {writes}",
+    "reject": "the API server responds with 500 when {title} tries to {write}",
+    "lose-response": "{title} {writes}, but the API server responds with 504",
+    "lag": "all watches of {title} lag once it {writes}",
     "pause": "the leader is paused while it {writes}, another replica takes over, and the write arrives a step later",
-    "hold": "the operator's watch of {resource} stalls during {steps}",
-    "expire": "the operator's watches miss {steps}, and end with 410 Gone",
-    "down": "the operator is down during {steps}",
-    "stale-restart": "after {steps} the operator restarts on an API server that has observed {changes} of {resource}",
+    "outage": "{title} is killed after it {writes}, and the cluster goes on without a leader for a time",
+    "freeze": "the idle leader is paused before {steps}, another replica takes over, and the former leader resumes {moment}",
+    "hold": "{title}'s watch of {resource} stalls during {steps}",
+    "expire": "{title}'s watches miss {steps}, and end with 410 Gone",
+    "down": "{title} is down during {steps}",
+    "stale-restart": "after {steps} {title} restarts on an API server that has observed {changes} of {resource}",
 }
 
 
-def describe(fault: Fault, kinds: Mapping[str, str]) -> str:
+def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) -> str:
     """A fault as a sentence, without its capital and its full stop. `kinds` has the kinds of resources."""
     write = writes = ""
     if point := fault.point:
@@ -34,7 +41,12 @@ def describe(fault: Fault, kinds: Mapping[str, str]) -> str:
         write, writes = f"{verb} {rest}", f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
     changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
-    sentence = SENTENCES[fault.kind].format(write=write, writes=writes, steps=steps, resource=fault.resource, changes=changes)
+    moment = f"at rest {fault.rest} of the step" if fault.rest else "at the end of the step"
+    if fault.resource:
+        moment += f", while its watch of {fault.resource} lags"
+    sentence = SENTENCES[fault.kind].format(
+        title=title, moment=moment, write=write, writes=writes, steps=steps, resource=fault.resource, changes=changes
+    )
     return sentence + ", with the status that followed" * fault.with_status
 
 
@@ -52,9 +64,9 @@ def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
     others = [{each for pair in _points(record.writes) for each in pair} for record in records[1:]]
     candidates = ([each for each in pair if all(each in other for other in others)] for pair in _points(records[0].writes))
     points = [common[0] for common in candidates if common]
-    at_steps = [[*_at_steps(len(operator.steps), each)] for each in records]
+    at_steps = [[*_at_steps(operator, each)] for each in records]
     common = [each for each in at_steps[0] if all(each in other for other in at_steps[1:])]
-    return [*_at_writes(points, records[0]), *common]
+    return [*_at_writes(operator, points, records[0]), *common]
 
 
 def second_faults(operator: Operator, record: Record) -> list[Fault]:
@@ -66,10 +78,15 @@ def second_faults(operator: Operator, record: Record) -> list[Fault]:
     last = first.step + first.span - 1
     later = [
         each
-        for each in _at_steps(len(operator.steps), record)
+        for each in _at_steps(operator, record)
         if each.step > last or (each.step == last and each.kind == "stale-restart" != first.kind)
     ]
-    return [*_at_writes(points, record), *later]
+    return [*_at_writes(operator, points, record), *later]
+
+
+def is_scheduled(point: Point) -> bool:
+    """Whether a write may be one of the CronJob controller."""
+    return point.resource in SCHEDULED
 
 
 def stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
@@ -92,12 +109,55 @@ def _points(writes: Iterable[RecordedWrite]) -> Iterator[tuple[Point, Point]]:
         yield point, unnamed._replace(number=counts[unnamed])
 
 
-def _at_writes(points: Sequence[Point], record: Record) -> Iterator[Fault]:
-    kinds = [kind for kind in AT_WRITES if kind != "pause" or record.elects_leader]
-    return (Fault(kind, point.step, point) for kind in kinds for point in points)
+def _at_writes(operator: Operator, points: Sequence[Point], record: Record) -> Iterator[Fault]:
+    positions = [position for position, write in enumerate(record.writes) if write.point]
+    pairs = zip(positions, _points(record.writes), strict=True)
+    position_of = {point: position for position, pair in pairs for point in pair}
+    for kind in AT_WRITES:
+        for point in points:
+            if _can_differ(kind, position_of[point], operator, record):
+                yield Fault(kind, point.step, point)
 
 
-def _at_steps(steps: int, record: Record) -> Iterator[Fault]:
+def _can_differ(kind: FaultKind, position: int, operator: Operator, record: Record) -> bool:
+    """Whether a fault at a write can lead to something that no other fault leads to."""
+    write = record.writes[position]
+    assert write.point
+    rests = [count for step, count in record.rests if step == write.step]
+    if kind == "pause":
+        return record.elects_leader
+    if kind == "outage":
+        # After `kill-after`, too, the built-in components do all that needs no timer before the next replica starts.
+        is_timed = any(position < count < rests[-1] for count in rests)
+        return is_timed or (write.controller == CRON_JOBS and is_scheduled(write.point))
+    if kind == "kill-before" and operator.replaces:
+        # It leaves the same objects as `kill-after` at the previous write, unless a step or a timer came between them. An
+        # operator may also have changed something outside of the cluster meanwhile.
+        since = max((count for _, count in record.rests if count <= position), default=0)
+        return not any(each.point for each in record.writes[since:position])
+    return True
+
+
+def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
+    """For each step, with each watch that has events in it as the one that lags."""
+    if not record.elects_leader or record.fixed_ports:
+        return
+    for step in range(1, len(operator.steps) + 1):
+        written = {write.key.resource for write in record.writes if write.step == step}
+        resources = sorted(resource for resource in written if (step, resource) in record.observed)
+        if not resources:
+            continue  # The former leader would learn nothing, and stay idle.
+        # A single watch cannot be behind others.
+        lagging = resources if len(resources) > 1 else []
+        rests = sum(each == step for each, _ in record.rests)
+        within = range(1, min(rests, RESTS_MAX + 1)) if operator.replaces else ()
+        yield Fault("freeze", step)
+        for rest in (*within, 0):
+            yield from (Fault("freeze", step, resource=resource, rest=rest) for resource in lagging)
+
+
+def _at_steps(operator: Operator, record: Record) -> Iterator[Fault]:
+    steps = len(operator.steps)
     watched = sorted(each for each in record.observed if each[0] > 0)
     for kind in AT_STEPS:
         # An operator that only polls has no watches to expire.
@@ -106,6 +166,7 @@ def _at_steps(steps: int, record: Record) -> Iterator[Fault]:
             yield from (Fault(kind, step, resource=resource, span=span) for span in (1, 2) if step + span - 1 <= steps)
     for resource, since in sorted(record.stale_lists.items()):
         yield from (each for each in _stale_restarts(steps, record.writes, resource) if each.step >= since)
+    yield from _freezes(operator, record)
 
 
 def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) -> Iterator[Fault]:

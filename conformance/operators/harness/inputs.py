@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.node.stand_in import Rule
 
 Verb = Literal["create", "patch", "apply", "delete", "evict", "lose-pod", "lose-node"]
@@ -15,11 +16,25 @@ Order = Literal["forward", "reverse"]
 ORDERS: tuple[Order, ...] = ("forward", "reverse")
 
 FaultKind = Literal[
-    "kill-before", "kill-after", "reject", "lose-response", "lag", "pause", "hold", "expire", "down", "stale-restart"
+    "kill-before",
+    "kill-after",
+    "reject",
+    "lose-response",
+    "lag",
+    "pause",
+    "outage",
+    "hold",
+    "expire",
+    "down",
+    "stale-restart",
+    "freeze",
 ]
-AT_WRITES: tuple[FaultKind, ...] = ("kill-before", "kill-after", "reject", "lose-response", "lag", "pause")
+AT_WRITES: tuple[FaultKind, ...] = ("kill-before", "kill-after", "reject", "lose-response", "lag", "pause", "outage")
 """The faults that happen at a write of the operator. The others happen at a step."""
+PAUSES: tuple[FaultKind, ...] = ("pause", "freeze")
+"""The faults that leave a former leader."""
 ANY_NAME = "*"
+THE_OPERATOR = "the operator"
 
 
 class Step(NamedTuple):
@@ -55,6 +70,13 @@ class Operator(NamedTuple):
     configuration: str = ""
     """The text of the file that the placeholder `{configuration}` names. It may contain `{kubeconfig}`."""
 
+    @property
+    def title(self) -> str:
+        """What sentences call it."""
+        if not self.replaces:
+            return THE_OPERATOR
+        return "the scheduler" if set(self.replaces) == {SCHEDULER} else "the controller manager"
+
 
 class Point(NamedTuple):
     """A write of the operator that changes an object, named so that it is the same write in another run.
@@ -79,7 +101,8 @@ class Fault(NamedTuple):
     Those of AT_WRITES have a `point`. `hold` (the watches of `resource` stand still), `expire` (all watches miss their events
     and end with 410) and `down` (the operator does not run) last for `span` steps from `step` on. `stale-restart` follows
     `step`: the API server has seen only the first `changes` of `resource`, not counting updates of the status, and
-    `with_status` also those that followed them.
+    `with_status` also those that followed them. `freeze` pauses the idle leader before `step`. It resumes when its successor
+    has come to `rest` so often, or with 0 at the end of the step, and its watch of `resource` is the last to catch up.
     """
 
     kind: FaultKind
@@ -89,10 +112,15 @@ class Fault(NamedTuple):
     span: int = 1
     changes: int = 0
     with_status: bool = False
+    rest: int = 0
 
     def __str__(self) -> str:
         if self.point:
             return f"{self.kind} {self.point}"
+        if self.kind == "freeze":
+            until = f" until rest {self.rest}" if self.rest else ""
+            behind = f", behind in {self.resource}" if self.resource else ""
+            return f"{self.kind} {self.step}{until}{behind}"
         steps = str(self.step) if self.span == 1 else f"{self.step}-{self.step + self.span - 1}"
         version = f"@{self.changes}{'+' * self.with_status}" if self.kind == "stale-restart" else ""
         return " ".join(filter(None, (self.kind, steps, self.resource, version)))
@@ -113,6 +141,6 @@ class OperatorTest(NamedTuple):
     timer_s: float = 0.0
     """The longest time for which the operator delays its reaction to an event, as the Job controller does to batch them."""
 
-    def actor(self, replica: int) -> str:
+    def actor(self, replica: int, title: str) -> str:
         """Return what sentences call a replica. Only after a pause are there two at the same time, which need numbers."""
-        return f"replica {replica}" if any(each.kind == "pause" for each in self.faults) else "the operator"
+        return f"replica {replica}" if any(each.kind in PAUSES for each in self.faults) else title

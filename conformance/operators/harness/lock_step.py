@@ -20,6 +20,7 @@ from kubeproof.conformance.operators.harness.service import Outcome, Service
 from kubeproof.conformance.operators.harness.silence import Silence
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.apiserver.watch import Event
 
 SLICE_S = 0.05
 """Sleep is counted in pieces, after each of which the operator must be found idle."""
@@ -45,11 +46,13 @@ Inject = Callable[[Replica, Call, int], Awaitable[None]]
 class LockStep:
     """Moves requests and events between the replicas and the cluster. The last of `replicas` is the one that should lead."""
 
-    def __init__(self, loop: EventLoop, cluster: Cluster, service: Service, log: Log, inject: Inject) -> None:
+    def __init__(self, loop: EventLoop, cluster: Cluster, service: Service, log: Log, inject: Inject, timer_s: float) -> None:
         self.replicas: list[Replica] = []
-        self.silence = Silence()
+        self.silence = Silence(timer_s)
         self.staleness = 0.0
         """What replicas have done with held watches, in writes."""
+        self.expects_stale_restart = False
+        """Whether a replica is still to start with a cache from any earlier time."""
         self._loop, self._cluster, self._service, self._log, self._inject = loop, cluster, service, log, inject
         self._arrival: asyncio.Future[None] | None = None
         self._is_idle = False
@@ -96,11 +99,16 @@ class LockStep:
                     has_more = await self.drain()
                 seen = len(self._cluster.writes)
             turns = None
-            self._cluster.note_settled()
+            if not has_more:
+                self._cluster.note_settled(is_any_cache_stale=self._is_any_cache_stale())
             if not (has_more or is_active):
                 self._note_observed()
             if self.is_too_stale or not (has_more or is_active or self._cluster.handler.is_waiting):
                 return
+
+    def _is_any_cache_stale(self) -> bool:
+        is_behind = any(each.held or each.stale for each in self.replicas if not each.is_killed or each.is_paused)
+        return is_behind or self.expects_stale_restart
 
     def _note_observed(self) -> None:
         for replica in self._running():
@@ -147,7 +155,7 @@ class LockStep:
             try:
                 await until_idle(self._loop, self._running())
             except NeverIdle:
-                problem = f"the operator has computed for {BUSY_S} s without a request"
+                problem = f"{self._log.title} has computed for {BUSY_S} s without a request"
                 raise self._log.ended("no-convergence", problem, self.leader) from None
             self._is_idle = True
         for replica in self.replicas:
@@ -197,10 +205,31 @@ class LockStep:
             self._send(replica, min(waiting, key=_next_version))
             self.staleness = 0
             await self.drain()
+            if self.silence.timer_s:
+                await self.sleep(self.silence.timer_s)
+                await self.drain()
         if not replica.is_paused:
             replica.held = set()
         self.staleness = 0
         self.disturb()
+
+    def list_held(self, replica: Replica) -> list[Stream]:
+        """Return the watch of each event that waits for a replica, the oldest first. Those about Leases are omitted."""
+        streams = [each for each in self._streams(replica) if each.resource not in (LEASES, *UNRECORDED)]
+        events = [(_version_of(event), stream) for stream in streams for event in stream.backlog]
+        return [stream for _, stream in sorted(events, key=lambda each: (each[0], each[1].resource))]
+
+    def send_held(self, replica: Replica, stream: Stream) -> None:
+        """Send the oldest event of a held watch."""
+        if stream.backlog and not stream.has_ended:
+            self._send(replica, stream)
+
+    def deliver_heartbeats(self) -> None:
+        """Send the events about Leases. Like the requests about them, they do not wait for a turn."""
+        for replica in self._running():
+            for stream in self._streams(replica):
+                while stream.backlog and stream.resource == LEASES and not replica.holds(stream):
+                    self._send(replica, stream)
 
     def _streams(self, replica: Replica) -> list[Stream]:
         """The open watches of a replica, with all their events in their backlogs."""
@@ -264,7 +293,7 @@ class LockStep:
         writes = self._log.operator_writes() if outcome.has_written else 0
         if self.silence.burst > BURST_MAX or writes > WRITES_MAX:
             count = f"{WRITES_MAX} writes" if writes > WRITES_MAX else f"{BURST_MAX} requests without a pause"
-            raise self._log.ended("no-convergence", f"the operator has made {count}, the last: {_title(call)}", self.leader)
+            raise self._log.ended("no-convergence", f"{self._log.title} has made {count}, the last: {_title(call)}", self.leader)
 
 
 def _staleness(outcome: Outcome) -> float:
@@ -281,5 +310,9 @@ def _title(call: Call) -> str:
 
 
 def _next_version(stream: Stream) -> tuple[int, str]:
-    version = str(stream.backlog[0].object.get("metadata", {}).get("resourceVersion", ""))
-    return int(version) if version.isdecimal() else 0, stream.resource
+    return _version_of(stream.backlog[0]), stream.resource
+
+
+def _version_of(event: Event) -> int:
+    version = str(event.object.get("metadata", {}).get("resourceVersion", ""))
+    return int(version) if version.isdecimal() else 0

@@ -25,7 +25,11 @@ class Ended(Exception):
 class Log:
     """What a test has observed beside the writes, which the cluster records."""
 
-    def __init__(self, cluster: Cluster, judge: Judge | None) -> None:
+    def __init__(self, cluster: Cluster, judge: Judge | None, title: str) -> None:
+        self.title = title
+        """What sentences call the tested command."""
+        self.rests: dict[tuple[int, int], None] = {}
+        """As in a Record."""
         self.observed: set[tuple[int, str]] = set()
         self.warnings: dict[str, None] = {}
         self.silences_s: list[float] = []

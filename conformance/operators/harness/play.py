@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.deployment import Deployment, Site
 from kubeproof.conformance.operators.harness.endpoint import Call
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
-from kubeproof.conformance.operators.harness.faults import describe, stale_position
+from kubeproof.conformance.operators.harness.faults import describe, is_scheduled, stale_position
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
+from kubeproof.conformance.operators.harness.overlap import Frozen, overlap
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
+from kubeproof.conformance.operators.harness.replacement import CRON_JOBS, NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
@@ -29,6 +33,11 @@ RELIST_S = 5.0
 """client-go lists again up to 1.6 s after a 410, and up to 3.2 s after a second one."""
 RESTLESS_S = 15
 """A step in which objects still change after this time and three times the patience does not converge."""
+BATCHES_MAX = 30
+"""A step also gets the time for so many of the operator's batching delays."""
+HEARTBEAT_S = 0.5
+SCHEDULE_S = 3
+"""So long after a whole minute, a CronJob that is due every few seconds has been due in it."""
 ERRORS = {
     "reject": ApiError(500, "InternalError", "etcdserver: leader changed"),
     "lose-response": ApiError(504, "Timeout", "Timeout: request did not complete within the allotted timeout"),
@@ -50,13 +59,18 @@ class Play:
         self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: Judge | None
     ) -> None:
         self._loop, self._steps, self._cluster, self._test, self._judge = loop, site.operator.steps, cluster, test, judge
-        self._log, self._points = Log(cluster, judge), Points(test.faults)
+        self._log, self._points = Log(cluster, judge, site.operator.title), Points(test.faults)
         self._service = Service(cluster, self._points, token, lambda index: test.faults[index].kind not in NOT_APPLIED)
-        self._lock_step = LockStep(loop, cluster, self._service, self._log, self._inject)
+        self._lock_step = LockStep(loop, cluster, self._service, self._log, self._inject, test.timer_s)
+        self._lock_step.expects_stale_restart = any(each.kind == "stale-restart" for each in test.faults)
         self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
         self._states: list[State | None] = []
         self._ending, self._listeners = Ending("completed", len(self._steps)), set[tuple[str, int]]()
         self._late: list[LateWrite] = []
+        self._frozen: list[Frozen] = []
+        self._outage_until: float | None = None
+        """During an outage, the real time before which no replica starts."""
+        self._heartbeat: asyncio.TimerHandle | None = None
         self._is_down = False
         """Whether the operator must not be started again yet."""
         self._lagging: list[Replica] = []
@@ -73,6 +87,8 @@ class Play:
             if not self._test.faults:
                 self._listeners = replicas[0].process.listeners()
         finally:
+            if self._heartbeat:
+                self._heartbeat.cancel()
             for replica in replicas:
                 self._deployment.kill(replica)
             await self._loop.blocked()
@@ -103,26 +119,38 @@ class Play:
             longest_silence_s=max(self._log.silences_s, default=0.0),
             total_silence_s=sum(self._log.silences_s),
             processor_s=self._deployment.processor_s,
-            checked_rules=frozenset(self._cluster.monitor.checked),
-            unchecked_rules=self._cluster.monitor.unchecked,
-            violated_rules=self._cluster.violated_rules,
+            checked_rules=frozenset(self._cluster.rules.monitor.checked),
+            unchecked_rules=self._cluster.rules.monitor.unchecked,
+            violated_rules=self._cluster.rules.violated,
+            title=self._log.title,
+            rests=tuple(self._log.rests),
         )
 
     # ---- steps
 
     async def _play(self) -> None:
+        if NODE_LIFECYCLE in self._cluster.replacement.names:
+            self._send_heartbeats()
         await self._deployment.start()
         await self._conclude()
         self._deployment.webhooks.look()
         self._deployment.startup |= self._lock_step.leader.milestones
         while self._cluster.step < len(self._steps):
             self._begin_step()
+            if (index := self._fault_of_step("freeze")) is not None:
+                await self._freeze(index)
             index = self._fault_of_step("hold", "expire", "down")
             if index is None:
                 await self._take_or_end()
             else:
                 await self._take_unobserved(index)
             await self._conclude()
+
+    def _send_heartbeats(self) -> None:
+        """Keep the nodes alive in real time, by which a replaced node controller goes."""
+        self._cluster.renew_node_leases()
+        self._lock_step.deliver_heartbeats()
+        self._heartbeat = self._loop.call_later(HEARTBEAT_S, self._send_heartbeats)
 
     def _begin_step(self) -> None:
         self._cluster.begin_step(self._cluster.step + 1)
@@ -136,6 +164,9 @@ class Play:
             request = request_for(step, self._cluster)
         except NotPossible as problem:
             return str(problem)
+        if request is None:
+            self._lock_step.disturb()
+            return ""
         response = await self._lock_step.result(self._cluster.begin(request, Origin(USER, step.verb))[1])
         self._lock_step.disturb()
         if response.code >= 300:
@@ -157,6 +188,9 @@ class Play:
         """Wait for the end of a step, with all that follows it, and record the state."""
         step = self._cluster.step
         await self._converge()
+        while self._frozen:
+            await self._thaw(self._frozen[0])
+            await self._converge()
         while late := next((each for each in self._late if each.step < step or step == len(self._steps)), None):
             await self._arrive(late)
             await self._converge()
@@ -167,6 +201,8 @@ class Play:
         while step == len(self._steps) and self._late:
             await self._arrive(self._late[0])
             await self._converge()
+        if step:
+            self._cluster.rules.check_converged(self._cluster.now)
         self._states.append(self._cluster.state())
 
     # ---- rest
@@ -178,21 +214,40 @@ class Play:
         while True:
             await lock_step.work(turns)
             turns, missing_s = None, max(silence.missing_s, self._cluster.rest_of_rollout_second())
-            if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_down:
+            if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_leaderless:
                 lock_step.staleness = 0
                 await self._deployment.start()
             elif await self._deployment.is_starting() and not lock_step.is_too_stale:
                 await lock_step.sleep(SLICE_S)
                 silence.in_step_s = 0
-            elif missing_s > 0 and not (lock_step.is_too_stale or self._is_down):
+            elif missing_s > 0 and not (lock_step.is_too_stale or self._is_leaderless):
                 await self._sleep(missing_s)
+            elif not lock_step.is_too_stale and (frozen := self._note_rest()):
+                await self._thaw(frozen)
             elif not lock_step.is_too_stale and self._cluster.jump():
                 turns = self._cluster.components.sync()
+            elif self._outage_until is not None:
+                await asyncio.sleep(self._outage_until - time.time())
+                self._outage_until = None
             elif self._lagging:
                 await lock_step.release(self._lagging.pop())
             else:
                 lock_step.staleness = 0
                 return
+
+    @property
+    def _is_leaderless(self) -> bool:
+        return self._is_down or self._outage_until is not None
+
+    def _note_rest(self) -> Frozen | None:
+        """Note that only a timer can go on. Returns a former leader that resumes now."""
+        count = len(self._cluster.writes)
+        self._log.rests[self._cluster.step, count] = None
+        if self._is_leaderless:
+            return None
+        for frozen in self._frozen:
+            frozen.rests.add(count)
+        return next((each for each in self._frozen if len(each.rests) == each.fault.rest), None)
 
     async def _converge(self) -> None:
         """Go on until the state is the expected one, or has not changed for as long as the test has patience. Raises Ended."""
@@ -203,15 +258,20 @@ class Play:
                 judged, is_expected = len(self._cluster.writes), self._judge.expects(step, self._cluster.state())
             watches = self._lock_step.leader.milestones - {CONNECTED, LEADS, SERVES_WEBHOOKS}
             patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
-            if is_expected or (is_expected is None and self._lock_step.silence.unchanged_s >= patience_s):
+            if self._cluster.has_unnoticed_loss():
+                patience_s += self._cluster.replacement.node_grace_s
+            elif is_expected and (step == 0 or self._cluster.rules.is_converged(self._cluster.now)):
                 return
             if self._lock_step.silence.unchanged_s >= patience_s:
+                if is_expected is not False:
+                    return
                 self._states.append(self._cluster.state())
                 raise self._log.ended("unexpected-state", f"the state after step {step} is not the expected one")
             await self._sleep(min(LOOK_S, patience_s - self._lock_step.silence.unchanged_s))
 
     async def _sleep(self, seconds: float) -> None:
         silence, limit_s = self._lock_step.silence, RESTLESS_S + 3 * self._test.patience_s
+        limit_s += BATCHES_MAX * self._test.timer_s
         if silence.in_step_s > limit_s and silence.unchanged_s < self._test.patience_s / 2 and self._cluster.writes:
             last = self._cluster.writes[-1]
             problem = f"objects still change after {limit_s:g} s, the last: {last.verb} {last.key} by {last.actor}"
@@ -228,33 +288,64 @@ class Play:
     def _reach(self, index: int) -> Fault:
         fault = self._test.faults[index]
         self._points.reached[index] = len(self._cluster.writes)
-        self._log.note("fault", describe(fault, self._points.kinds), self._lock_step.leader)
+        self._log.note("fault", describe(fault, self._points.kinds, self._log.title), self._lock_step.leader)
         self._lock_step.disturb()
         return fault
 
     async def _inject(self, replica: Replica, call: Call, index: int) -> None:
         """Let a fault at a write happen. The write has been applied or not, as the fault demands."""
-        kind = self._reach(index).kind
+        fault = self._reach(index)
+        kind = fault.kind
         if kind == "lag":
             replica.held.add(ALL)
             self._lagging.append(replica)
         elif kind == "pause":
             self._late.append(LateWrite(self._cluster.step, replica, call))
-            replica.pause()
-            if replica.fixed_ports(replica.process.listeners()):
-                self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
-                self._deployment.kill(replica)
+            self._pause(replica)
+        elif kind == "outage":
+            self._deployment.kill(replica)
+            self._outage_until = 0
+            if CRON_JOBS in self._cluster.replacement.names and fault.point and is_scheduled(fault.point):
+                # The name of a CronJob's Job has the minute, so only from the next one on can there be another Job.
+                self._outage_until = (time.time() // 60 + 1) * 60 + SCHEDULE_S
         elif error := ERRORS.get(kind):
             # The response comes before the event: a client that has the event first would not need to guess.
             call.respond(Response(error.code, error.status()))
             self._lock_step.silence.failed()
             await self._lock_step.idle()
             if kind == "lose-response":
+                self._cluster.rules.note_unacknowledged(only_last=True)
                 # controller-runtime retries after 5 ms. Without this wait, the load would decide whether the event is earlier.
                 await self._lock_step.sleep(SLICE_S)
                 await self._lock_step.idle()
         else:
             self._deployment.kill(replica)
+
+    def _pause(self, replica: Replica) -> None:
+        replica.pause()
+        if replica.fixed_ports(replica.process.listeners()):
+            self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
+            self._deployment.kill(replica)
+
+    async def _freeze(self, index: int) -> None:
+        """Pause the idle leader. Its successor takes over before the step, which may need its webhooks."""
+        frozen = Frozen(self._lock_step.leader, self._reach(index))
+        self._pause(frozen.replica)
+        await self._rest()
+        self._frozen.append(frozen)
+
+    async def _thaw(self, frozen: Frozen) -> None:
+        """Let a frozen leader act on what it has missed, and end it."""
+        self._frozen.remove(frozen)
+        replica, lagging = frozen.replica, frozen.fault.resource
+        if replica.is_killed:
+            return
+        behind = f"; its watch of {lagging} lags" if lagging else ""
+        self._log.note("process", f"replica {replica.number}, which is no longer leader, resumes{behind}", replica)
+        await overlap(self._lock_step, replica, lagging, self._test.timer_s)
+        self._deployment.kill(replica)
+        self._log.note("process", f"replica {replica.number} exits", replica)
+        self._lock_step.disturb()
 
     async def _arrive(self, late: LateWrite) -> None:
         """The write of a former leader arrives. It works on with what it has seen, as client-go does until its renewal fails."""
@@ -329,9 +420,11 @@ class Play:
         replica = await self._deployment.start()
         replica.stale, self._service.has_listed_stale = {fault.resource: self._cluster.versions[position] - 1}, False
         replica.observed = position
+        self._cluster.rules.note_unacknowledged()
         self._lagging.append(replica)
         await self._rest()
         replica.stale = {}
+        self._lock_step.expects_stale_restart = index < len(self._test.faults) - 1
         # An informer may start only on demand. If the restart has not needed it, the operator has withstood the fault.
         is_allowed = self._service.has_listed_stale or fault.resource not in replica.milestones
         if not is_allowed:

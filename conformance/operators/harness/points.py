@@ -12,8 +12,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
 PREFIX_MAX, SUFFIX = 58, 5
 """The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
-TIME = re.compile(r"\d{8}[-t]?\d{2,}")
-"""A time in a name, in seconds since 1970 or like 20300131-1200."""
+TIME = re.compile(r"\d{8}[-t]?\d{2,}|(?<=-)\d{8}(?=$|-\*$)")
+"""A time in a name, in seconds or minutes since 1970, or like 20300131-1200."""
 
 
 class Points:

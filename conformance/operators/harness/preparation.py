@@ -40,7 +40,7 @@ def prepare(operator: Operator) -> Prepared:
 
 def _prepared(operator: Operator) -> Prepared:
     identity = certificate(LOOPBACK, datetime.now(UTC))
-    cluster = Cluster(operator._replace(replaces=()), Snapshot(), identity.certificate.decode())
+    cluster = Cluster(operator, Snapshot(), identity.certificate.decode())
     warnings = list[str]()
     cluster.converge()
     for manifest in operator.setup:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, Protocol
 
-from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
+from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
 from kubeproof.impl.apiserver.strategy import Object
 
 OPERATOR, USER = "operator", "user"
@@ -94,6 +94,14 @@ class Ending(NamedTuple):
     invariants: tuple[str, ...] = ()
 
 
+class RuleViolation(NamedTuple):
+    """The first violation of a rule. It `involves_former_leader` if one has made the write, or an earlier one."""
+
+    step: int
+    sentence: str
+    involves_former_leader: bool = False
+
+
 class Record(NamedTuple):
     """All that one test has observed."""
 
@@ -132,8 +140,11 @@ class Record(NamedTuple):
     """The rules of Kubernetes that a write could have violated."""
     unchecked_rules: Mapping[str, str] = {}
     """Those that could not check a write, each with the reason."""
-    violated_rules: Mapping[str, tuple[int, str]] = {}
-    """Those that are violated, each with the step and the sentence of its first violation."""
+    violated_rules: Mapping[str, RuleViolation] = {}
+    title: str = THE_OPERATOR
+    """What sentences call the tested command."""
+    rests: tuple[tuple[int, int], ...] = ()
+    """The step and the number of writes at each moment at which nothing but a timer could go on."""
 
 
 class Judge(Protocol):

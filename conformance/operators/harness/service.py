@@ -57,8 +57,10 @@ class Service:
     def begin(self, replica: Replica, call: Call, *, is_leader: bool) -> Outcome:
         """Pass a request to the API server. Only the writes of the present leader have points."""
         outcome = Outcome()
-        admits = partial(self._admits, replica, call, outcome) if is_leader else None
+        admits = partial(self._admits, replica, call, outcome) if is_leader else self._admit_former_leader
         origin = Origin(OPERATOR, call.attributes.verb, admits, partial(self._completed, replica, call, outcome))
+        if self._cluster.replacement.names:
+            origin = origin._replace(controller=self._name_controller(call))
         outcome.number, outcome.result = self._cluster.begin(self._request(replica, call), origin)
         return outcome
 
@@ -110,7 +112,20 @@ class Service:
         elif outcome.point is None and not outcome.has_written and not only_updates_times(write.old, write.new):
             outcome.point = self._points.next(self._cluster.step, call.attributes.verb, call.attributes.subresource, write)
             outcome.fault = self._points.fault_at(outcome.point)
-        return outcome.fault is None or self._is_applied(outcome.fault)
+        if outcome.fault is None or self._is_applied(outcome.fault):
+            return True
+        if write.creates:
+            self._cluster.rules.note_failed_creation()
+        return False
+
+    def _admit_former_leader(self, write: Write) -> bool:
+        if not is_lock(write):
+            self._cluster.rules.has_former_leader_written = True
+        return True
+
+    def _name_controller(self, call: Call) -> str:
+        replacement, user_agent = self._cluster.replacement, call.request.headers.get("user-agent", "")
+        return replacement.name_actor(user_agent) if replacement.names else actor_of(user_agent)
 
     def _completed(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:
         point = None if outcome.has_written else outcome.point
@@ -121,7 +136,7 @@ class Service:
             replica=replica.number,
             point=point,
             hits_newer_uid=self._hits_newer_uid(replica, write),
-            controller=actor_of(call.request.headers.get("user-agent", "")),
+            controller=self._name_controller(call),
             observed=replica.observed,
         )
 

@@ -14,9 +14,10 @@ REPEATS_MAX = 3
 
 
 class Silence:
-    """All times are in seconds of sleep."""
+    """All times are in seconds of sleep. `timer_s` is the longest for which the operator delays a reaction."""
 
-    def __init__(self) -> None:
+    def __init__(self, timer_s: float = 0.0) -> None:
+        self.timer_s = timer_s
         self.unchanged_s = 0.0
         """Since the last change of an object."""
         self.in_step_s = 0.0
@@ -30,7 +31,7 @@ class Silence:
     @property
     def missing_s(self) -> float:
         """How much longer the operator must be silent to count as at rest."""
-        return self._needed_s - self.silent_s
+        return max(self._needed_s, self.timer_s) - self.silent_s
 
     def slept(self, seconds: float) -> None:
         """Note a time in which nothing has happened."""

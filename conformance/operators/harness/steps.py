@@ -8,6 +8,7 @@ import re
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.serve.manifests import HEADERS, QUERY, message_of, path_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
@@ -29,8 +30,8 @@ def title(step: Step) -> str:
     return " ".join(filter(None, (step.verb, kind, metadata.get("name") or labels)))
 
 
-def request_for(step: Step, cluster: Cluster) -> Request:
-    """The request that takes a step. The machine of a lost node stops here. Raises NotPossible."""
+def request_for(step: Step, cluster: Cluster) -> Request | None:
+    """The request that takes a step, if it needs one. The machine of a lost node stops here. Raises NotPossible."""
     if step.verb == "lose-pod":
         metadata = _pod(step.value, cluster)["metadata"]
         return delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)
@@ -88,7 +89,7 @@ def _evict(pod: Object) -> Request:
     return create(f"{PODS.path(namespace, name)}/eviction", eviction)
 
 
-def _lose_node(selection: Object, cluster: Cluster) -> Request:
+def _lose_node(selection: Object, cluster: Cluster) -> Request | None:
     is_pod = selection.get("kind") == "Pod"
     name = _pod(selection, cluster)["spec"].get("nodeName", "") if is_pod else selection["metadata"]["name"]
     node = cluster.objects.get(Key("nodes", "", name))
@@ -98,4 +99,6 @@ def _lose_node(selection: Object, cluster: Cluster) -> Request:
     for machine in cluster.machines:
         machine.is_cut_off |= machine.name == name
     cluster.stay_awake(NODE_LOSS_S)
+    if cluster.replacement.names & {NODE_LIFECYCLE, TAINT_EVICTION}:
+        return None  # The Node stays, since without it these controllers would have nothing to do.
     return delete(NODES.path("", name), node["metadata"]["uid"])

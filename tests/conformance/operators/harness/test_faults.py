@@ -168,10 +168,12 @@ def test_the_faults_of_an_operator() -> None:
     tested = operator("elect", steps=[CREATE, DELETE])
     record = run(tested, judge=Counts([2, 0]))
     faults = single_faults(tested, [record])
-    at_writes = [f"{kind} 1 create configmaps default/a-{number} #1" for kind in AT_WRITES for number in (1, 2)]
+    kinds = [kind for kind in AT_WRITES if kind != "outage"]  # no timer runs, so it would equal kill-after
+    freezes = [f"freeze {step}{lag}" for step in (1, 2) for lag in ("", ", behind in configmaps", f", behind in {WIDGETS}")]
+    at_writes = [f"{kind} 1 create configmaps default/a-{number} #1" for kind in kinds for number in (1, 2)]
     holds = [f"hold {steps} {resource}" for steps in ("1", "1-2", "2") for resource in ("configmaps", WIDGETS)]
     others = [f"{kind} {steps}" for kind in ("expire", "down") for steps in ("1", "1-2", "2")]
-    assert sorted(map(str, faults)) == sorted(at_writes + holds + others)
+    assert sorted(map(str, faults)) == sorted(at_writes + holds + others + freezes)
     assert len({describe(each, record.kinds) for each in faults}) == len(faults)
     assert describe(faults[0], record.kinds) == "the operator is killed before it creates ConfigMap a-1 in step 1"
 

@@ -105,15 +105,20 @@ def meddled(snapshot, seed: int, rounds: int = 12) -> Cluster:
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_an_operator_that_writes_what_controllers_own_raises_no_alarm(snapshot, seed):
     cluster = meddled(snapshot, seed)
-    assert cluster.violated_rules == {}
-    assert {"replicas_not_exceeded", "surge_is_kept", "ordinals_start_in_order", "capacity_is_kept"} <= cluster.monitor.checked
+    assert cluster.rules.violated == {}
+    assert {
+        "replicas_not_exceeded",
+        "surge_is_kept",
+        "ordinals_start_in_order",
+        "capacity_is_kept",
+    } <= cluster.rules.monitor.checked
 
 
 def test_a_load_balancer_that_the_operator_leaks_is_found(snapshot):
     cluster = meddled(snapshot, 0, rounds=0)
     cluster.converge()
     cluster.begin(merge(f"{CORE}/services/web", {"metadata": {"finalizers": None}}), Origin(OPERATOR, "patch"))
-    _, sentence = cluster.violated_rules["balancers_have_a_service"]
+    sentence = cluster.rules.violated["balancers_have_a_service"].sentence
     assert sentence.startswith("operator updates Service default/web: ")
 
 
@@ -126,7 +131,7 @@ def test_a_revision_that_the_operator_has_taken_away_is_still_used(snapshot):
     cluster.converge()
     cluster.begin(Request("DELETE", f"{CORE}/pods/db-1"), Origin(OPERATOR, "delete"))
     cluster.converge()
-    assert cluster.violated_rules == {}
+    assert cluster.rules.violated == {}
 
 
 @pytest.mark.parametrize("is_planted", [False, True])

@@ -1,0 +1,54 @@
+"""Lets a former leader run beside its successor, as client-go does until its renewal of the Lease has failed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.operators.harness.inputs import Fault
+from kubeproof.conformance.operators.harness.lock_step import SLICE_S, STALE_MAX, LockStep
+from kubeproof.conformance.operators.harness.replica import Replica
+
+EVENTS_MAX, WRITES_PER_EVENT = 40, 8
+"""Two leaders with different caches undo each other for ever, so the former one gets so many events, and writes for each."""
+
+
+@dataclass
+class Frozen:
+    """A leader that was paused while it was idle. `rests` has the number of writes at each moment of rest since the step."""
+
+    replica: Replica
+    fault: Fault
+    rests: set[int] = field(default_factory=set)
+
+
+async def overlap(lock_step: LockStep, replica: Replica, lagging: str, timer_s: float) -> None:
+    """Resume a former leader, and deliver what it has missed, the events of the resource `lagging` last.
+
+    Each watch is a connection of its own, so one may be slower than all others. Events come singly, and the replica has the
+    time to act on each: together they would race with its workers.
+    """
+    missed = lock_step.list_held(replica)
+    replica.resume()
+    lock_step.disturb()
+    await _let_act(lock_step, 0)
+    for stream in [each for each in missed if each.resource != lagging][:EVENTS_MAX]:
+        lock_step.send_held(replica, stream)
+        await _let_act(lock_step, timer_s)
+    replica.held = {lagging}
+    await _let_act(lock_step, timer_s)
+    for stream in [each for each in missed if each.resource == lagging][:EVENTS_MAX]:
+        lock_step.send_held(replica, stream)
+        await _let_act(lock_step, timer_s)
+    lock_step.staleness = 0
+
+
+async def _let_act(lock_step: LockStep, timer_s: float) -> None:
+    """Serve both leaders until they are silent, or the former one has used up its writes."""
+    silence = lock_step.silence
+    wait_s = max(timer_s, SLICE_S)
+    lock_step.staleness = STALE_MAX - WRITES_PER_EVENT
+    silence.in_step_s = 0
+    await lock_step.work()
+    while not lock_step.is_too_stale and silence.in_step_s < wait_s:
+        await lock_step.sleep(wait_s - silence.in_step_s)
+        await lock_step.work()

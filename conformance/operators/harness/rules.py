@@ -1,0 +1,141 @@
+"""Checks the rules of Kubernetes during a test."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Sequence
+from math import inf
+
+from kubeproof.conformance.operators.harness.record import RuleViolation
+from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION, Replacement
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
+from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
+from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, all_rules, is_violated, rules_with
+from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, CLOUD, FLAGS, MACHINES, REFERENCE, Finding
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.cloud import Cloud
+from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
+from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
+
+OF_REFERENCE = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES, REFERENCE))
+OF_RELEASE = Checker(rules_with(BODIES, CLOUD, FLAGS, MACHINES))
+QUOTAS = "quotas_show_the_usage"
+ESTABLISHED_BY = {
+    "budgets_show_the_allowance": ("disruption-controller",),
+    "claims_follow_the_policy": ("statefulset-controller",),
+    "daemons_are_where_they_belong": ("daemonset-controller",),
+    "endpoints_are_ready_pods": ("endpoints-controller", "endpointslice-controller"),
+    "garbage_is_collected": ("garbage-collector-controller",),
+    "intolerant_pods_are_evicted": (TAINT_EVICTION,),
+    "namespaces_are_furnished": ("namespace-controller", "root-ca-certificate-publisher-controller", "serviceaccount-controller"),
+    "ordinals_are_complete": ("statefulset-controller",),
+    "pods_that_fit_are_bound": (SCHEDULER,),
+    QUOTAS: ("resourcequota-controller",),
+    "replicas_are_reached": ("replicaset-controller", "replicationcontroller-controller"),
+    "roles_aggregate_what_they_select": ("clusterrole-aggregation-controller",),
+    "rollouts_complete": ("deployment-controller",),
+    "suited_nodes_have_daemons": ("daemonset-controller",),
+    "taints_follow_conditions": (NODE_LIFECYCLE,),
+    "taints_follow_readiness": (NODE_LIFECYCLE,),
+}
+"""The rules about converged states, each with the controllers that establish it. It is checked only if one is replaced.
+
+With an operator none is: the clock does not jump to all timers, and a webhook may block a controller.
+"""
+SKEW_S = 2.0
+"""Timestamps have whole seconds, and a request waits for its turn."""
+
+
+class Rules:
+    """`violated` has the first violation of each rule. The cluster keeps `step` up to date."""
+
+    def __init__(self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write]) -> None:
+        flags = Flags(replacement.node_grace_s, POD_ADDRESSES)
+        self.history = History(time.time(), cloud, {each.name: each for each in machines}, flags=flags)
+        for write in creations:
+            self.history.add(write)
+        self.monitor = Monitor(OF_RELEASE if replacement.names else OF_REFERENCE, self.history)
+        self.violated: dict[str, RuleViolation] = {}
+        self.step = 0
+        self.has_former_leader_written = False
+        self._replacement = replacement
+        self._converged = {id_ for id_, names in ESTABLISHED_BY.items() if replacement.names.intersection(names)}
+        self._requests: list[Request] = []
+        """Those of the replaced controllers whose writes the history still has."""
+        self._settled = self.history.count
+        self._drift_s = 0.0
+
+    def list_creations(self) -> list[Write]:
+        """Return writes that create all present objects, with which another history can start."""
+        latest = [version.write for versions in self.history.store.latest.values() for version in versions.values()]
+        return [write._replace(old=None, request=NO_REQUEST) for write in latest if write.new]
+
+    def check_write(self, write: Write, now: float) -> None:
+        """Check a write, which happens when the clock of the built-in components shows `now`."""
+        self.check_cloud(now)
+        if write.actor in self._replacement.actors:
+            self._requests.append(write.request)
+            self.history.skew_s = SKEW_S
+        # A stale cache excuses no controller that must read from the API server first. Those of nodes trust their caches, and
+        # a former leader may have read before its pause.
+        may_be_old = write.actor == ACCOUNTS[NODE_LIFECYCLE] or self.has_former_leader_written
+        self.history.read = self.history.observed if may_be_old else self._settled
+        self.monitor.add(write)
+        self._collect()
+
+    def check_cloud(self, now: float) -> None:
+        """Check the calls that the cloud has got meanwhile."""
+        self._set_time(now)
+        while self.history.cloud.changes:
+            call = self.history.cloud.changes.pop(0)
+            self.monitor.note(self.monitor.checker.check_event(CLOUD, call, self.history), call)
+        self._collect()
+
+    def is_converged(self, now: float) -> bool:
+        """Whether the replaced controllers have established all that they should."""
+        return not any(map(is_violated, self._evaluate_converged(now).values()))
+
+    def check_converged(self, now: float) -> None:
+        """Check the state at the end of a step."""
+        self.monitor.note(self._evaluate_converged(now), None)
+        self._collect()
+
+    def note_settled(self, *, is_any_cache_stale: bool) -> None:
+        """Note that nobody has work. A replaced controller whose cache is stale may still act on earlier states."""
+        self._settled = self.history.count
+        if not (is_any_cache_stale and self._replacement.names):
+            self.history.forget_until(inf)
+            self._requests = []
+
+    def note_unacknowledged(self, *, only_last: bool = False) -> None:
+        """Note that the leader does not know that the earlier requests have taken effect, or only that the last one has."""
+        for request in self._requests[-1:] if only_last else self._requests:
+            self.history.note_failure(request)
+
+    def note_failed_creation(self) -> None:
+        """Note that admission may have counted an object that does not exist. A quota keeps that until its resync."""
+        self._converged.discard(QUOTAS)
+
+    def _evaluate_converged(self, now: float) -> dict[str, Finding]:
+        self._set_time(now)
+        findings = {}
+        for id_ in sorted(self._converged):
+            try:
+                findings[id_] = all_rules()[id_].holds(None, self.history)
+            except UNREADABLE as error:
+                self.monitor.unchecked.setdefault(id_, f"it cannot read the objects after step {self.step}: {error!r}")
+        return findings
+
+    def _set_time(self, now: float) -> None:
+        """With a replaced component the rules go by real time, as it does. To them the built-in ones then have wrong clocks."""
+        if not self._replacement.names:
+            self.history.now = now
+            return
+        self.history.now = time.time()
+        self._drift_s = max(self._drift_s, abs(now - self.history.now))
+        self.history.skew_s = SKEW_S + self._drift_s
+
+    def _collect(self) -> None:
+        for id_, sentence in self.monitor.violations.items():
+            self.violated.setdefault(id_, RuleViolation(self.step, sentence, self.has_former_leader_written))
