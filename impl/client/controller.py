@@ -7,7 +7,7 @@ there is nothing to remember or to wait for. It reads only the view, and writes 
 runs in a server, a simulation and the model checker. Time is in seconds (times.py).
 
 A key is reconciled again when a change maps to it, after `after_s`, and with exponential backoff after a failure. It is not
-reconciled before the view contains what its last step has written, which replaces Kubernetes' expectations.
+reconciled before the view contains what its last step has written to the collections that it `expects`.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.reports import Report
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import Key, View, key_of
+from kubeproof.impl.client.work_queue import ENDLESSLY, Retries
 
 
 class Change(NamedTuple):
@@ -44,7 +45,7 @@ class Next(NamedTuple):
     after_s: float | None = None
     """The key is requeued after this time, even if nothing changes (RequeueAfter)."""
     has_failed: bool = False
-    """Whether the key is requeued with exponential backoff, from 5 ms on."""
+    """Whether the key is requeued with exponential backoff."""
 
 
 class Failed(Exception):
@@ -105,6 +106,11 @@ class Controller(NamedTuple):
     """The keys that are reconciled at the start, such as that of a periodic pass, which continues by `after_s`."""
     custom: Callable[[View], Iterable[Watched]] = lambda _view: ()
     """Returns the custom resources to watch. A controller that has any must watch their definitions, too."""
+    expects: tuple[Resource, ...] | None = None
+    """The collections in which it waits for its own writes before it reconciles the same key again. None means all."""
+    retries: Retries = ENDLESSLY
+    batching_s: Callable[[Change], float] = lambda _change: 0
+    """Returns how long the keys of a change wait, so that one step handles the changes that follow, too."""
     flag_name: str = ""
     """Its name in `--controllers`, if its service account is that of another controller."""
 

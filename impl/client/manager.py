@@ -55,12 +55,12 @@ class ControllerManager:
         changed, self._changed = self._changed, {each: None for each in self._changed if each in late}
         for resource in changed:
             if resource in self._informers and resource not in late:
-                self.workers.observe(resource, self._informers[resource].take())
+                self.workers.observe(resource, self._informers[resource].take(), now)
         if changed or now >= self._discover_at:
             self._update_custom([each for each in changed if each not in late], now)
         self._resync_at = min(self._resync_at, now + RESYNC_S)
         if now >= self._resync_at:
-            self.workers.resync()
+            self.workers.resync(now)
             self._resync_at = inf
         return self._has_begun and self.workers.has_due(now)
 
@@ -85,7 +85,7 @@ class ControllerManager:
         """Watch the kinds that are defined now, and take their events."""
         due = [each for each in changed if each in self._custom]
         if DEFINITIONS in changed or now >= self._discover_at:
-            wanted, self._discover_at = self.workers.follow_definitions(), inf
+            wanted, self._discover_at = self.workers.follow_definitions(now), inf
             for resource in [each for each in self._custom if each not in wanted]:
                 self._custom.pop(resource).close()
             due = [each for each in wanted if each in due or each not in self._custom]
@@ -93,7 +93,7 @@ class ControllerManager:
             try:
                 if resource not in self._custom:
                     self._custom[resource] = self._informer(resource)
-                self.workers.observe(resource, self._custom[resource].take())
+                self.workers.observe(resource, self._custom[resource].take(), now)
             except Unavailable:
                 self._custom.pop(resource, None)
                 self._discover_at = min(self._discover_at, now + DISCOVERY_S)

@@ -5,12 +5,24 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator
 from heapq import heappop, heappush
 from itertools import count
+from math import inf
 from typing import NamedTuple
 
 from kubeproof.impl.client.times import relative
 
 FIRST_DELAY_S, DELAY_MAX_S = 0.005, 1000.0
 """The delay after a failure doubles with each further one."""
+
+
+class Retries(NamedTuple):
+    """The backoff of a controller's failed keys. After so many `attempts`, a key is dropped until a change maps to it."""
+
+    first_s: float = FIRST_DELAY_S
+    longest_s: float = DELAY_MAX_S
+    attempts: float = inf
+
+
+ENDLESSLY = Retries()
 
 
 class QueueState(NamedTuple):
@@ -46,11 +58,14 @@ class WorkQueue:
             self._times[key] = time
             heappush(self._waiting, (time, next(self._numbers), key))
 
-    def add_failed(self, key: Hashable, now: float) -> None:
+    def add_failed(self, key: Hashable, now: float, retries: Retries = ENDLESSLY) -> None:
         """Requeue a key with exponential backoff."""
         failures = self._failures[key] = self._failures.get(key, 0) + 1
+        if failures > retries.attempts:
+            self.forget_failures(key)
+            return
         # The exponent is capped, since the power would overflow after about a thousand failures.
-        self.add_at(key, now + min(FIRST_DELAY_S * 2.0 ** min(failures - 1, 30), self._delay_max_s))
+        self.add_at(key, now + min(retries.first_s * 2.0 ** min(failures - 1, 30), retries.longest_s, self._delay_max_s))
 
     def forget_failures(self, key: Hashable) -> None:
         """Reset the backoff of a key, after a step that has succeeded."""

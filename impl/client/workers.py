@@ -79,13 +79,13 @@ class Workers:
 
     # ---- steps
 
-    def observe(self, resource: Resource, news: News) -> None:
+    def observe(self, resource: Resource, news: News, now: float) -> None:
         """Take the news of a watch."""
         self._versions[resource] = max(self._versions[resource], news.version)
         for change in [*self._changes(resource, news)]:
-            self._notify(change)
+            self._notify(change, now)
 
-    def follow_definitions(self) -> Collection[Resource]:
+    def follow_definitions(self, now: float) -> Collection[Resource]:
         """Listen to the kinds that users have defined now, and return them. The objects of former ones count as deleted."""
         listeners: dict[Resource, list[tuple[_Worker, Keys]]] = {}
         for worker in self._workers:
@@ -94,18 +94,18 @@ class Workers:
                     listeners.setdefault(resource, []).append((worker, keys))
         for resource in self._custom:
             if resource not in listeners:
-                self.observe(resource, News([], is_new_beginning=True))
+                self.observe(resource, News([], is_new_beginning=True), now)
                 del self._listeners[resource], self._versions[resource]
         self._listeners |= listeners
         self._versions = dict.fromkeys(listeners, 0) | self._versions
         self._custom = listeners.keys()
         return self._custom
 
-    def resync(self) -> None:
+    def resync(self, now: float) -> None:
         """Work on all objects again, as if each had changed."""
         for resource in self._listeners:
             for value in self.view.all(resource):
-                self._notify(Change(resource, value, value))
+                self._notify(Change(resource, value, value), now)
 
     def work(self, now: float, user_agent: str) -> Requests:
         """Run the step of each key that is due. Each request names the program and the controller that sends it."""
@@ -166,10 +166,13 @@ class Workers:
         """Whether all objects of a collection are seen."""
         return resource in self._listeners and resource not in self._selected
 
-    def _notify(self, change: Change) -> None:
+    def _notify(self, change: Change, now: float) -> None:
         for worker, keys in self._listeners[change.resource]:
             for key in keys(self.view, change):
-                worker.queue.add(key)
+                if delay_s := worker.controller.batching_s(change):
+                    worker.queue.add_at(key, now + delay_s)
+                else:
+                    worker.queue.add(key)
 
     def _changes(self, resource: Resource, news: News) -> Iterator[Change]:
         """Bring the view up to date. An object that is missing after a new beginning was deleted in between."""
@@ -233,7 +236,7 @@ class _Worker:
         except StopIteration as end:
             self._end(key, end.value or Next(), now)
         except Failed:
-            self.queue.add_failed(key, now)
+            self.queue.add_failed(key, now, self.controller.retries)
 
     def _end(self, key: Hashable, after: Next, now: float) -> None:
         if after.memory is None:
@@ -241,7 +244,7 @@ class _Worker:
         else:
             self._memory[key] = after.memory
         if after.has_failed:
-            self.queue.add_failed(key, now)
+            self.queue.add_failed(key, now, self.controller.retries)
         else:
             self.queue.forget_failures(key)
         if after.after_s is not None:
@@ -252,7 +255,8 @@ class _Worker:
         if request.method == "GET" or response.code >= 300:
             return
         resource, namespace = collection_of(request.path)
-        if not self._workers.sees_all(resource):
+        expects = self.controller.expects
+        if not self._workers.sees_all(resource) or (expects is not None and resource not in expects):
             return
         metadata = response.body.get("metadata") or {}
         if response.body["kind"] == "Status":

@@ -14,8 +14,8 @@ randomness, so the same code runs in a server, in tests and in checks of traces.
 >>> next(step).path
 '/api/v1/namespaces/demo/serviceaccounts'
 
-impl/client/manager.py runs controllers with shared informers and a work queue for each. It takes no step for a key before the
-view contains what the last step for that key has written.
+impl/client/manager.py runs controllers with shared informers and a work queue for each. A step waits until the view contains the
+writes that its controller `expects`. The flaws of the release are the default, and fixes.py has switches that remove them.
 
 Each controller is one file:
 
@@ -38,13 +38,14 @@ from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
-from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.deployment import deployment_controller
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.namespace import namespace
@@ -65,18 +66,18 @@ from kubeproof.impl.controllers.volume_binder import volume_binder
 from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 
 
-def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
+def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, fixes: Fixes = NO_FIXES) -> tuple[Controller, ...]:
     """Those that every cluster has, also a simulated one, to run in a ControllerManager."""
     return (
         SERVICE_ACCOUNT,
         root_certificates(options),
         tokens(options, bugs),
-        DAEMON_SET,
-        DEPLOYMENT,
+        fixes.apply(DAEMON_SET),
+        deployment_controller(fixes),
         DISRUPTION,
-        JOB,
-        replica_set(bugs),
-        stateful_set(bugs),
+        fixes.apply(JOB),
+        fixes.apply(replica_set(bugs)),
+        stateful_set(bugs, fixes),
         TTL_AFTER_FINISHED,
         endpoint_slices(options),
         ENDPOINTS_OF_SERVICES,

@@ -47,9 +47,11 @@ def claim(
     """Adopt and release. Returns what the controller owns now.
 
     An orphan is adopted after a fresh read has shown that the owner still exists. `finalizer` comes and goes with the reference.
-    An owner that is being deleted adopts and releases nothing.
+    An owner that is being deleted adopts and releases nothing. A failed patch is raised after the others were tried (ClaimPods).
     """
-    claimed, has_asked = [], False
+    claimed = []
+    has_asked = False
+    problems: list[str] = []
     for value in values:
         is_owned, is_matching = controller_of(value) == owner["metadata"]["uid"], matches(owner, value)
         if is_owned and is_matching:
@@ -57,12 +59,14 @@ def claim(
         elif is_deleted(owner) or is_owned == is_matching or (is_matching and is_deleted(value)):
             continue
         elif is_owned:
-            yield from _release(owner, resource, value, finalizer)
+            yield from _release(owner, resource, value, finalizer, problems)
         else:
             if not has_asked:
                 yield from _check_present(owner, own)
                 has_asked = True
-            claimed += yield from _adopt(owner, resource, value, finalizer)
+            claimed += yield from _adopt(owner, resource, value, finalizer, problems)
+    if problems:
+        raise Failed(problems[0])
     return claimed
 
 
@@ -72,29 +76,33 @@ def _check_present(owner: Object, resource: Resource) -> Generator[Request, Resp
         raise Failed(f"{resource.path(*key_of(owner))}: cannot adopt, as it is being deleted")
 
 
-def _adopt(owner: Object, resource: Resource, value: Object, finalizer: str) -> Generator[Request, Response, list[Object]]:
+def _adopt(
+    owner: Object, resource: Resource, value: Object, finalizer: str, problems: list[str]
+) -> Generator[Request, Response, list[Object]]:
     change = {"ownerReferences": [reference_to(owner)]} | ({"finalizers": [finalizer]} if finalizer else {})
-    response = yield from _patched(resource, value, change, (GONE,))
+    response = yield from _patched(resource, value, change, (GONE,), problems)
     return [] if response is None else [response]
 
 
-def _release(owner: Object, resource: Resource, value: Object, finalizer: str) -> Generator[Request, Response, None]:
+def _release(
+    owner: Object, resource: Resource, value: Object, finalizer: str, problems: list[str]
+) -> Generator[Request, Response, None]:
     change: Object = {"ownerReferences": [{"$patch": "delete", "uid": owner["metadata"]["uid"]}]}
     if finalizer:
         change["$deleteFromPrimitiveList/finalizers"] = [finalizer]
-    yield from _patched(resource, value, change, (GONE, INVALID))
+    yield from _patched(resource, value, change, (GONE, INVALID), problems)
 
 
 def _patched(
-    resource: Resource, value: Object, metadata: Object, accepted: tuple[int, ...]
+    resource: Resource, value: Object, metadata: Object, accepted: tuple[int, ...], problems: list[str]
 ) -> Generator[Request, Response, Object | None]:
-    """Patch the metadata of an object, or return None if that fails with an accepted code."""
+    """Patch the metadata of an object, or return None if that fails. A code that is not accepted is noted as a problem."""
     uid = value["metadata"]["uid"]
     response = yield patch(resource.path(*key_of(value)), uid, {"metadata": {"uid": uid, **metadata}})
-    if response.code in accepted:
-        return None
     if response.code >= 400:
-        raise Failed(f"{resource.path(*key_of(value))}: {response.body.get('message', '')}")
+        if response.code not in accepted:
+            problems.append(f"{resource.path(*key_of(value))}: {response.body.get('message', '')}")
+        return None
     body: Object = response.body
     return body
 

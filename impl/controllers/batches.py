@@ -2,30 +2,58 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Iterator
 from itertools import islice
+from typing import TypeVar
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.controller import Failed, Work
+from kubeproof.impl.client.requests import Object
 
+Item = TypeVar("Item")
 FIRST_BATCH = 1
 NAMESPACE_TERMINATING = "NamespaceTerminating"
 
 
-def create_slowly(requests: Iterable[Request]) -> Generator[Request, Response, tuple[int, str]]:
-    """Send 1, 2, 4, ... requests, until one of a batch has failed. Returns how many have succeeded, and the first message.
+def in_batches(items: Iterable[Item]) -> Iterator[list[Item]]:
+    """Yield 1, 2, 4, ... items."""
+    remaining = iter(items)
+    size = FIRST_BATCH
+    while batch := [*islice(remaining, size)]:
+        yield batch
+        size *= 2
 
-    In a namespace that is being deleted every creation fails: that counts as success, so that nobody tries again.
+
+def create_slowly(requests: Iterable[Request]) -> Generator[Request, Response, tuple[list[Object], str]]:
+    """Send requests in batches, until one of a batch has failed. Returns the new objects, and the first message.
+
+    In a namespace that is being deleted every creation fails: that is no problem, so that nobody tries again.
     """
-    remaining, size, successes, problem = iter(requests), FIRST_BATCH, 0, ""
-    while not problem and (batch := [*islice(remaining, size)]):
+    created: list[Object] = []
+    problem = ""
+    for batch in in_batches(requests):
         for request in batch:
             response = yield request
-            if response.code < 400 or is_namespace_terminating(response):
-                successes += 1
-            else:
+            if response.code < 400:
+                created.append(response.body)
+            elif not is_namespace_terminating(response):
                 problem = problem or str(response.body.get("message") or response.code)
-        size *= 2
-    return successes, problem
+        if problem:
+            break
+    return created, problem
+
+
+def run_slowly(tasks: Iterable[Generator[Request, Response, object]]) -> Work:
+    """Run parts of a step in batches. If one raises Failed, the rest of its batch still runs."""
+    for batch in in_batches(tasks):
+        failure = None
+        for task in batch:
+            try:
+                yield from task
+            except Failed as error:
+                failure = error
+        if failure:
+            raise failure
 
 
 def is_namespace_terminating(response: Response) -> bool:

@@ -17,9 +17,9 @@ from kubeproof.impl.client.conditions import has_condition
 from kubeproof.impl.client.controller import Controller, Failed, Next, Reporting, Watched, owner_keys, sent, sent_unless_gone
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.reports import WARNING, Report
-from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, delete, get, replace
+from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, delete_by_name, get, replace
 from kubeproof.impl.client.times import seconds, timestamp
-from kubeproof.impl.client.view import Key, View, by_controller, key_of
+from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.job import is_finished
@@ -38,18 +38,21 @@ Changing = Generator[Request | Report, Any, Object]
 def cron_job(time_zones: TimeZones, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller for all CronJobs."""
     watches = (Watched(CRON_JOBS), Watched(JOBS, owner_keys("CronJob")))
-    return Controller("cronjob-controller", watches, partial(_reconcile, time_zones, fixes))
+    return fixes.apply(Controller("cronjob-controller", watches, partial(_reconcile, time_zones, fixes), expects=()))
 
 
 def _reconcile(time_zones: TimeZones, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Reporting:
     seen = view.get(CRON_JOBS, key)
     if seen is None:
         return None
-    jobs, end = view.select(JOBS, by_controller, seen["metadata"]["uid"]), Next()
-    cron_job = yield from _observe(seen, jobs)
-    for job in _beyond_history(cron_job, jobs):
-        yield from _delete(cron_job, key_of(job), job["metadata"]["uid"])
+    # getJobsToBeReconciled compares only the owner's name, so the Jobs of a predecessor count, too.
+    jobs = [each for each in view.select(JOBS, by_namespace, key.namespace) if _owner_name(each) == key.name]
+    cron_job = seen
+    for job in _beyond_history(seen, jobs):
+        cron_job = (yield from _delete(cron_job, job)) or cron_job
+    cron_job = yield from _observe(cron_job, jobs)
     zone = yield from _zone(time_zones, cron_job)
+    end = Next()
     if zone and not is_deleted(cron_job) and not cron_job["spec"]["suspend"]:
         schedule = schedules.parse(cron_job["spec"]["schedule"])
         since = seconds(cron_job["status"].get("lastScheduleTime") or cron_job["metadata"]["creationTimestamp"])
@@ -60,8 +63,13 @@ def _reconcile(time_zones: TimeZones, fixes: Fixes, view: View, _memory: None, k
         except Failed:
             end = Next(has_failed=True)  # After an error, only the backoff requeues the key (ControllerV2.sync).
     if cron_job["status"] != seen["status"]:
-        yield from sent_unless_gone(replace(f"{CRON_JOBS.path(*key)}/status", cron_job))
+        yield from sent(replace(f"{CRON_JOBS.path(*key)}/status", seen | {"status": cron_job["status"]}))
     return end
+
+
+def _owner_name(job: Object) -> str:
+    owners = job["metadata"].get("ownerReferences") or ()
+    return next((str(each["name"]) for each in owners if each.get("controller")), "")
 
 
 def _zone(time_zones: TimeZones, cron_job: Object) -> Generator[Report, Any, tzinfo | None]:
@@ -78,7 +86,16 @@ def _zone(time_zones: TimeZones, cron_job: Object) -> Generator[Report, Any, tzi
 
 def _observe(cron_job: Object, jobs: list[Object]) -> Changing:
     """Take Jobs that have ended or are gone from the list of active ones, and note the last success."""
-    own, active = {each["metadata"]["uid"]: each for each in jobs}, []
+    for job in jobs:
+        if not is_finished(job) and not _is_active(cron_job, job):
+            present = yield from sent(get(CRON_JOBS.path(*key_of(cron_job))))
+            if _is_active(present, job):
+                cron_job = present  # The cache was stale.
+            else:
+                message = f"Saw a job that the controller did not create or forgot: {job['metadata']['name']}"
+                yield Report(cron_job, "UnexpectedJob", message, WARNING)
+    own = {each["metadata"]["uid"]: each for each in jobs}
+    active = []
     for each in _active(cron_job):
         job = own.get(each.get("uid"))
         if job and is_finished(job):
@@ -98,12 +115,17 @@ def _beyond_history(cron_job: Object, jobs: list[Object]) -> Iterator[Object]:
     by_start = sorted(jobs, key=lambda each: ("startTime" not in each["status"], each["status"].get("startTime", "")))
     for type_, limit in LIMITS.items():
         ended = [each for each in by_start if has_condition(each, type_)]
-        yield from [each for each in ended[: max(0, len(ended) - cron_job["spec"][limit])] if not is_deleted(each)]
+        yield from ended[: max(0, len(ended) - cron_job["spec"][limit])]
 
 
-def _delete(cron_job: Object, key: Key, uid: str) -> Generator[Request | Report, Any, None]:
-    if (yield from sent_unless_gone(delete(JOBS.path(*key), uid, propagationPolicy="Background"))):
-        yield Report(cron_job, "SuccessfulDelete", f"Deleted job {key.name}")
+def _delete(cron_job: Object, job: Object) -> Generator[Request | Report, Any, Object | None]:
+    """Delete a Job, and return the CronJob without it, or None if that fails (deleteJob)."""
+    response = yield delete_by_name(JOBS.path(*key_of(job)), propagationPolicy="Background")
+    if response.code >= 400:
+        yield Report(cron_job, "FailedDelete", f"Deleted job: {response.body.get('message')}", WARNING)
+        return None
+    yield Report(cron_job, "SuccessfulDelete", f"Deleted job {job['metadata']['name']}")
+    return _with_status(cron_job, active=[each for each in _active(cron_job) if each.get("uid") != job["metadata"]["uid"]])
 
 
 # ---- the next Job
@@ -132,8 +154,10 @@ def _start_due(
         return cron_job
     if spec["concurrencyPolicy"] == "Replace":
         for each in _active(cron_job):
-            yield from _delete(cron_job, _key(cron_job, each), each.get("uid", ""))
-        cron_job = _with_status(cron_job, active=[])
+            job = yield from sent(get(JOBS.path(*_key(cron_job, each))))
+            if (without := (yield from _delete(cron_job, job))) is None:
+                raise Failed(f"the Job {each['name']} cannot be replaced")
+            cron_job = without
     return (yield from _create(fixes, cron_job, new, due))
 
 
@@ -175,6 +199,10 @@ def _new_job(cron_job: Object, due: int, zone: tzinfo) -> Object:
 def _active(cron_job: Object) -> list[Object]:
     """Users may write the status, too. A reference without a name would be the address of all Jobs."""
     return [each for each in cron_job["status"].get("active") or () if each.get("name")]
+
+
+def _is_active(cron_job: Object, job: Object) -> bool:
+    return any(each.get("uid") == job["metadata"]["uid"] for each in _active(cron_job))
 
 
 def _key(cron_job: Object, reference: Object) -> Key:

@@ -7,14 +7,24 @@ there is nothing of that, it goes on with a rolling update: an old pod is delete
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Sequence
+from collections.abc import Generator, Hashable, Iterable, Sequence
 from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, DAEMON_SETS, NODES, PODS, Object, create, delete, replace
+from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
+    DAEMON_SETS,
+    NODES,
+    PODS,
+    Object,
+    create,
+    delete_by_name,
+    get,
+    replace,
+)
 from kubeproof.impl.client.view import Key, View, by_node, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of
 from kubeproof.impl.controllers.batches import create_slowly
@@ -22,6 +32,7 @@ from kubeproof.impl.controllers.daemon_pods import Fit, Placement, by_target, is
 from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_outdated, surge_of
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history_of, latest_revision
+from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.template_hash import template_hash
 from kubeproof.impl.controllers.ties import Pick, first
 
@@ -52,7 +63,10 @@ def _reconcile(pick: Pick, view: View, memory: Memory | None, key: Key, now: flo
         return None
     history = yield from history_of(view, daemon_set, DAEMON_SETS)
     new_hash = partial(template_hash, daemon_set["spec"]["template"], daemon_set["status"].get("collisionCount"))
-    latest = yield from latest_revision(daemon_set, DAEMON_SETS, history, REVISION_LABEL, new_hash)
+    latest = yield from latest_revision(daemon_set, history, REVISION_LABEL, new_hash)
+    if latest is None:
+        yield from _count_collision(daemon_set)
+        return Next(memory, has_failed=True)
     hash_ = latest["metadata"]["labels"][REVISION_LABEL]
     found = yield from claim(daemon_set, DAEMON_SETS, PODS, candidates(view, PODS, daemon_set))
     placement = Placement(daemon_set)
@@ -62,17 +76,34 @@ def _reconcile(pick: Pick, view: View, memory: Memory | None, key: Key, now: flo
     changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs})
     if not any(changes) and daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
         changes = replace_outdated(daemons, pick)
-    problem = yield from _apply(daemons, changes)
-    live = {labels_of(pod).get(REVISION_LABEL) for pod in found} | {hash_}
-    used = [each for each in history if labels_of(each).get(REVISION_LABEL) in live]
-    yield from forget(history, used, daemon_set["spec"]["revisionHistoryLimit"])
-    status = _status(daemons)
-    if status != daemon_set["status"]:
-        yield from sent(replace(f"{DAEMON_SETS.path(*key)}/status", daemon_set | {"status": status}))
+    created, problem = yield from _apply(daemons, changes)
+    if not problem:
+        try:
+            yield from _clean_up(daemon_set, [each for each in history if each["data"] != latest["data"]], found)
+        except Failed as error:
+            problem = str(error)
+    # updateDaemonSetStatus reads the cache again, which usually has the new pods by then.
+    yield from force_status(DAEMON_SETS, daemon_set, _status(daemons._replace(pods=by_target([*found, *created]))))
     waits = [each.since + each.delay_s - now for each in backoffs]
     waits.append(available_in_s(found, daemon_set["spec"].get("minReadySeconds", 0), now) or 0)
     after_s = min((wait for wait in waits if wait > 0), default=None)
     return Next(memory._replace(backoffs=tuple(sorted(backoffs))), after_s, has_failed=bool(problem))
+
+
+def _count_collision(daemon_set: Object) -> Work:
+    """Make the next step use another hash, unless an earlier step has done so (snapshot)."""
+    path = DAEMON_SETS.path(*key_of(daemon_set))
+    present = yield from sent(get(path))
+    count = present["status"].get("collisionCount", 0)
+    if count == daemon_set["status"].get("collisionCount", 0):
+        yield replace(f"{path}/status", present | {"status": present["status"] | {"collisionCount": count + 1}})
+
+
+def _clean_up(daemon_set: Object, old: Sequence[Object], pods: Iterable[Object]) -> Work:
+    """Delete old revisions. Unlike those of a StatefulSet, the used ones count towards the limit (cleanupHistory)."""
+    live = {labels_of(pod).get(REVISION_LABEL) for pod in pods}
+    used = [each for each in old if labels_of(each).get(REVISION_LABEL) in live]
+    yield from forget(old, used, max(0, daemon_set["spec"]["revisionHistoryLimit"] - len(used)))
 
 
 def _correct(daemons: Daemons, backoffs: dict[str, Backoff]) -> tuple[Changes, Iterable[Backoff]]:
@@ -110,16 +141,16 @@ def _twins(daemons: Daemons, running: Sequence[Object]) -> list[Object]:
     return [*new[1:], *old[0 if goes else 1 :]]
 
 
-def _apply(daemons: Daemons, changes: Changes) -> Generator[Request, Response, str]:
-    """Returns the message of a failure, or ""."""
+def _apply(daemons: Daemons, changes: Changes) -> Generator[Request, Response, tuple[list[Object], str]]:
+    """Create and delete pods. Returns the new ones, and the message of a failure or ""."""
     path = PODS.path(daemons.daemon_set["metadata"]["namespace"])
     requests = [create(path, new_pod(daemons.daemon_set, daemons.hash, node)) for node in changes.missing[:BURST]]
-    _, problem = yield from create_slowly(requests)
+    created, problem = yield from create_slowly(requests)
     for pod in changes.surplus[:BURST]:
-        response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"])
+        response = yield delete_by_name(PODS.path(*key_of(pod)))
         if response.code >= 400 and response.code != 404:
             problem = problem or str(response.body.get("message"))
-    return problem
+    return created, problem
 
 
 def _status(daemons: Daemons) -> Object:
@@ -172,6 +203,13 @@ def _node_keys(view: View, change: Change) -> Iterable[Key]:
             yield key_of(daemon_set)
 
 
+def _revision_keys(view: View, change: Change) -> Iterable[Hashable]:
+    """Return the DaemonSets of a revision, unless its owner has just created it (addHistory, updateHistory, deleteHistory)."""
+    if change.old is None and controller_of(change.value):
+        return ()
+    return claimer_keys("DaemonSet", DAEMON_SETS)(view, change)
+
+
 def _is_wrong(fit: Fit, *, is_present: bool) -> bool:
     return not fit.stays if is_present else fit.runs
 
@@ -182,9 +220,9 @@ def daemon_set(pick: Pick = first) -> Controller:
         Watched(DAEMON_SETS),
         Watched(PODS, claimer_keys("DaemonSet", DAEMON_SETS)),
         Watched(NODES, _node_keys),
-        Watched(CONTROLLER_REVISIONS, no_keys),
+        Watched(CONTROLLER_REVISIONS, _revision_keys),
     )
-    return Controller("daemon-set-controller", watches, partial(_reconcile, pick))
+    return Controller("daemon-set-controller", watches, partial(_reconcile, pick), expects=(PODS,))
 
 
 DAEMON_SET = daemon_set()

@@ -13,11 +13,13 @@ returns to an old template makes its ReplicaSet the newest again.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from functools import partial
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, sent
-from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object, delete, replace
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, sent, sent_unless_gone
+from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object, replace
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys
 from kubeproof.impl.controllers.deployment_revisions import (
     annotations_of,
@@ -28,13 +30,16 @@ from kubeproof.impl.controllers.deployment_revisions import (
     with_sizes,
 )
 from kubeproof.impl.controllers.deployment_status import is_complete, pause_or_resume, report, written
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
 
 Resizing = Generator[Request, Response, Object]
+RETRIES = Retries(attempts=15)
+"""After almost three minutes of errors, a Deployment waits for the next change (handleErr)."""
 
 
-def _reconcile(view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Step:
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
@@ -47,28 +52,36 @@ def _reconcile(view: View, _memory: None, key: Key, now: float) -> Step:
         pass
     elif deployment["spec"].get("paused"):
         yield from _scale(rollout)
-        yield from _clean_up(rollout)
-    elif _is_scaled(rollout):
-        yield from _scale(rollout)
+        yield from _clean_up(fixes, rollout)
     else:
-        is_rolling = True
-        if rollout.recreates:
-            rollout = yield from _recreate(view, rollout, now)
+        # After isScalingEvent, the same cached ReplicaSets are revised again: if the newest has just changed, that conflicts.
+        rollout = yield from update_newest(rollout_of(rollout.deployment, found), now)
+        is_rolling = not _is_scaled(rollout)
+        if not is_rolling:
+            yield from _scale(rollout)
+        elif rollout.recreates:
+            rollout = yield from _recreate(fixes, view, rollout, now)
         else:
-            rollout = yield from _roll(rollout, now)
+            rollout = yield from _roll(fixes, view, rollout, now)
     return Next(after_s=(yield from report(rollout, now, is_rolling=is_rolling)))
 
 
-def _roll(rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
-    """Take one step of a rolling update."""
+def _roll(fixes: Fixes, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+    """Take one step of a rolling update. The step that creates a ReplicaSet may also shrink the old ones (rolloutRolling)."""
     if rollout.newest is None:
-        return (yield from create_newest(rollout, rollout.newest_size(0), now))
+        rollout = yield from create_newest(view, rollout, rollout.newest_size(0), now)
+    assert rollout.newest is not None
     present = size(rollout.newest)
     wanted = min(rollout.replicas, rollout.newest_size(present))
     if wanted != present:
         yield from _resize(rollout, rollout.newest, wanted)
-    elif not (yield from _shrink_old(rollout, rollout.newest)) and is_complete(rollout, rollout.deployment["status"]):
-        yield from _clean_up(rollout)
+        return rollout
+    try:
+        has_shrunk = yield from _shrink_old(rollout, rollout.newest)
+    except Failed:
+        has_shrunk = False  # reconcileOldReplicaSets drops the error, so nothing requeues the key.
+    if not has_shrunk and is_complete(rollout, rollout.deployment["status"]):
+        yield from _clean_up(fixes, rollout)
     return rollout
 
 
@@ -79,13 +92,14 @@ def _shrink_old(rollout: Rollout, newest: Object) -> Generator[Request, Response
     if surplus <= 0:
         return False
     old, has_shrunk = [each for each in rollout.old if size(each)], False
+    # An empty ReplicaSet may still report available pods, which do not count.
+    spare = sum(map(available, [*old, newest])) - minimum
     for number, each in enumerate(old):
         if surplus and available(each) > size(each):
             return has_shrunk  # it has not yet given up what it was to give up before
-        if given_up := min(surplus, size(each) - available(each)):
+        if (given_up := min(surplus, size(each) - available(each))) > 0:
             old[number] = yield from _resize(rollout, each, size(each) - given_up)
             surplus, has_shrunk = surplus - given_up, True
-    spare = sum(map(available, rollout.all)) - minimum
     for each in old:
         if (given_up := min(spare, size(each))) > 0:
             yield from _resize(rollout, each, size(each) - given_up)
@@ -93,7 +107,7 @@ def _shrink_old(rollout: Rollout, newest: Object) -> Generator[Request, Response
     return has_shrunk
 
 
-def _recreate(view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+def _recreate(fixes: Fixes, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
     """Take one step of the strategy Recreate: no new pod exists before the last old one is gone, unless that has ended."""
     active = [each for each in rollout.old if size(each)]
     for each in active:
@@ -102,11 +116,11 @@ def _recreate(view: View, rollout: Rollout, now: float) -> Generator[Request, Re
     if active or any(each["status"]["replicas"] for each in rollout.old) or not all(map(has_ended, old_pods)):
         return rollout
     if rollout.newest is None:
-        return (yield from create_newest(rollout, rollout.replicas, now))
+        return (yield from create_newest(view, rollout, rollout.replicas, now))
     if size(rollout.newest) != rollout.replicas:
         yield from _resize(rollout, rollout.newest, rollout.replicas)
     if is_complete(rollout, rollout.deployment["status"]):
-        yield from _clean_up(rollout)
+        yield from _clean_up(fixes, rollout)
     return rollout
 
 
@@ -165,14 +179,14 @@ def _resize(rollout: Rollout, replica_set: Object, replicas: int) -> Resizing:
     return replica_set if changed == replica_set else (yield from sent(replace(path, changed)))
 
 
-def _clean_up(rollout: Rollout) -> Generator[Request, Response, None]:
+def _clean_up(fixes: Fixes, rollout: Rollout) -> Generator[Request, Response, None]:
     """Delete empty ReplicaSets beyond revisionHistoryLimit, those with the lowest revisions."""
     present = [each for each in rollout.old if not is_deleted(each)]
     surplus = max(0, len(present) - rollout.deployment["spec"]["revisionHistoryLimit"])
     for each in sorted(present, key=revision_of)[:surplus]:
         is_observed = each["status"].get("observedGeneration", 0) >= each["metadata"]["generation"]
         if is_observed and not size(each) and not each["status"]["replicas"]:
-            yield delete(REPLICA_SETS.path(*key_of(each)), each["metadata"]["uid"])
+            yield from sent_unless_gone(fixes.delete(REPLICA_SETS, each))
 
 
 def _pod_keys(view: View, change: Change) -> Iterable[Key]:
@@ -188,8 +202,11 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key]:
                 yield key_of(deployment)
 
 
-DEPLOYMENT = Controller(
-    "deployment-controller",
-    (Watched(DEPLOYMENTS), Watched(REPLICA_SETS, claimer_keys("Deployment", DEPLOYMENTS)), Watched(PODS, _pod_keys)),
-    _reconcile,
-)
+def deployment_controller(fixes: Fixes = NO_FIXES) -> Controller:
+    """Return the controller for all Deployments."""
+    replica_sets = Watched(REPLICA_SETS, claimer_keys("Deployment", DEPLOYMENTS))
+    watches = (Watched(DEPLOYMENTS), replica_sets, Watched(PODS, _pod_keys))
+    return fixes.apply(Controller("deployment-controller", watches, partial(_reconcile, fixes), expects=(), retries=RETRIES))
+
+
+DEPLOYMENT = deployment_controller()

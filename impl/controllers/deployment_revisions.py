@@ -7,8 +7,8 @@ from collections.abc import Generator
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import REPLICA_SETS, Object, create, get, replace
-from kubeproof.impl.client.view import key_of
+from kubeproof.impl.client.requests import REPLICA_SETS, Object, create, replace
+from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.deployment_status import progressing, written
 from kubeproof.impl.controllers.pods import condition, reference_to
@@ -65,6 +65,7 @@ def update_newest(rollout: Rollout, now: float) -> Generator[Request, Response, 
         newest = newest | {"spec": newest["spec"] | {"minReadySeconds": min_ready_s}}
     if newest != rollout.newest:
         newest = yield from sent(replace(REPLICA_SETS.path(*key_of(newest)), newest))
+        return rollout._replace(newest=newest)
     deployment = _following(rollout.deployment, newest)
     if condition(deployment, "Progressing") is None:
         message = f'Found new replica set "{newest["metadata"]["name"]}"'
@@ -72,13 +73,13 @@ def update_newest(rollout: Rollout, now: float) -> Generator[Request, Response, 
     return rollout._replace(deployment=(yield from written(rollout.deployment, deployment)), newest=newest)
 
 
-def create_newest(rollout: Rollout, replicas: int, now: float) -> Generator[Request, Response, Rollout]:
+def create_newest(view: View, rollout: Rollout, replicas: int, now: float) -> Generator[Request, Response, Rollout]:
     """Create the ReplicaSet of a new template."""
     deployment, new = rollout.deployment, _new_replica_set(rollout, replicas)
     response = yield create(REPLICA_SETS.path(deployment["metadata"]["namespace"]), new)
     name = new["metadata"]["name"]
     if response.code == 409:
-        return rollout._replace(newest=(yield from _existing(rollout, name)))
+        return rollout._replace(newest=(yield from _existing(view, rollout, name)))
     if response.code >= 400:
         message = f'Failed to create new replica set "{name}": {response.body.get("message", "")}'
         if not is_namespace_terminating(response):
@@ -89,10 +90,12 @@ def create_newest(rollout: Rollout, replicas: int, now: float) -> Generator[Requ
     return rollout._replace(deployment=deployment, newest=response.body)
 
 
-def _existing(rollout: Rollout, name: str) -> Generator[Request, Response, Object]:
+def _existing(view: View, rollout: Rollout, name: str) -> Generator[Request, Response, Object]:
     """The ReplicaSet that has the name already. If it has another template, the next hash must be another one."""
     deployment = rollout.deployment
-    found = yield from sent(get(REPLICA_SETS.path(deployment["metadata"]["namespace"], name)))
+    found = view.get(REPLICA_SETS, (deployment["metadata"]["namespace"], name))
+    if found is None:
+        raise Failed(f"the ReplicaSet {name} is not in the cache yet")
     if controller_of(found) == deployment["metadata"]["uid"] and template_of(found) == template_of(deployment):
         return found
     count = deployment["status"].get("collisionCount", 0) + 1

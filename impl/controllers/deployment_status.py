@@ -42,8 +42,13 @@ def progressing(deployment: Object, status: str, reason: str, message: str, now:
 
 
 def written(old: Object, new: Object) -> Generator[Request, Response, Object]:
-    """Write the status of a Deployment, and its annotations, if they have changed. Returns what the server has now."""
-    return old if new == old else (yield from sent(replace(f"{DEPLOYMENTS.path(*key_of(old))}/status", new)))
+    """Write the status of a Deployment, and its annotations, if they have changed.
+
+    It returns `new` with its old resourceVersion: the controller drops the response, so a second write of a step conflicts.
+    """
+    if new != old:
+        yield from sent(replace(f"{DEPLOYMENTS.path(*key_of(old))}/status", new))
+    return new
 
 
 def is_complete(rollout: Rollout, status: Object) -> bool:

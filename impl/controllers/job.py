@@ -14,13 +14,26 @@ counted, Complete or Failed follows.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable
+from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work, own_key, sent
+from kubeproof.impl.client.controller import (
+    Change,
+    Controller,
+    Failed,
+    Next,
+    Step,
+    Watched,
+    Work,
+    own_key,
+    sent,
+    sent_unless_gone,
+)
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import JOBS, PODS, Object, delete, replace
+from kubeproof.impl.client.requests import JOBS, PODS, Object, delete_by_name, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys
 from kubeproof.impl.controllers.job_indexes import shown_indexes
 from kubeproof.impl.controllers.job_pods import FINALIZER, Backoff, consequence, has_failed, index_of, is_indexed, is_tracked
@@ -40,20 +53,33 @@ from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, is_
 NAME = "kubernetes.io/job-controller"
 """The value of managedBy for this controller."""
 FINAL = {SUCCESS: "Complete", FAILURE: "Failed"}
+BATCH_S = 1.0
+"""The changes of so long a time are handled in one step (SyncJobBatchPeriod)."""
+RETRIES = Retries(first_s=1, longest_s=60)
+"""DefaultJobApiBackOff and MaxJobApiBackOff."""
 
 
-def _reconcile(view: View, memory: Backoff | None, key: Key | tuple[str, Key], now: float) -> Step:
+class Finished(NamedTuple):
+    """The memory of a Job that has finished, although the cache may not have that yet (finishedJobExpectations)."""
+
+    uid: str
+
+
+def _reconcile(view: View, memory: Backoff | Finished | None, key: Key | tuple[str, Key], now: float) -> Step:
     if not isinstance(key, Key):
         yield from _release(view, key[1])
         return None
     job = view.get(JOBS, key)
     if job is None or is_finished(job) or job["spec"].get("managedBy", NAME) != NAME:
         return None
+    finished = Finished(job["metadata"]["uid"])
+    if memory == finished:
+        return Next(finished)
     pods = yield from claim(job, JOBS, PODS, candidates(view, PODS, job), finalizer=FINALIZER)
     if "startTime" not in job["status"] and not job["spec"].get("suspend"):
         job = job | {"status": job["status"] | {"startTime": timestamp(now)}}
     progress = progress_of(job, pods)
-    backoff = (memory or Backoff()).after(progress.new_successes, progress.new_failures)
+    backoff = (memory if isinstance(memory, Backoff) else Backoff()).after(progress.new_successes, progress.new_failures)
     verdict, outcome = verdict_of(progress, now), Outcome()
     if verdict:
         outcome = yield from _end(progress.active)
@@ -69,7 +95,8 @@ def _reconcile(view: View, memory: Backoff | None, key: Key | tuple[str, Key], n
         "terminating": sum(map(is_terminating, pods)) + len(outcome.deleted),
     }
     status = _with_suspension(job, now) if verdict is None and not is_deleted(job) else job["status"]
-    yield from _count(progress, status | counts, verdict, now)
+    if is_finished((yield from _count(progress, status | counts, verdict, now))):
+        return Next(finished)
     waits = [wait for wait in (outcome.after_s, deadline_in_s(job, now)) if wait]
     return Next(backoff, min(waits, default=None), has_failed=bool(outcome.problem))
 
@@ -78,7 +105,7 @@ def _end(pods: Iterable[Object]) -> Scaling:
     """Delete the pods of a Job that is decided. They are counted: as failed, unless it has succeeded."""
     deleted, problem = [], ""
     for pod in pods:
-        response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"])
+        response = yield delete_by_name(PODS.path(*key_of(pod)))
         if response.code < 400 or response.code == 404:
             deleted.append(pod)
         else:
@@ -86,8 +113,8 @@ def _end(pods: Iterable[Object]) -> Scaling:
     return Outcome(deleted=tuple(deleted), problem=problem)
 
 
-def _count(progress: Progress, status: Object, verdict: Verdict | None, now: float) -> Work:
-    """Count the pods that have ended, and then end the Job if it is decided and has no pods left."""
+def _count(progress: Progress, status: Object, verdict: Verdict | None, now: float) -> Generator[Request, Response, Object]:
+    """Count the pods that have ended, and then end the Job if it is decided and has no pods left. Returns the Job."""
     leaving = [pod for pod in progress.pods if is_tracked(pod) and _may_leave(progress, pod, verdict)]
     present = {pod["metadata"]["uid"] for pod in progress.pods if is_tracked(pod)}
     status = _without_counted(status, present)
@@ -95,16 +122,23 @@ def _count(progress: Progress, status: Object, verdict: Verdict | None, now: flo
     if verdict and condition(progress.job, verdict.type) is None:
         status = _with_condition(status, verdict.type, "True", verdict.reason, verdict.message, now)
     job = yield from _written(progress.job, status)
+    problem = ""
     for pod in leaving:
         response = yield untracked(pod)
         if response.code < 400 or response.code == 404:
             present.discard(pod["metadata"]["uid"])
+        else:
+            problem = problem or str(response.body.get("message"))
     status = _without_counted(job["status"], present)
+    if problem:
+        # The Job does not end while a pod keeps its finalizer (flushUncountedAndRemoveFinalizers).
+        yield from _written(job, status)
+        raise Failed(problem)
     if verdict and not any((status.get("uncountedTerminatedPods") or {}).values()) and not status["terminating"]:
         status = _with_condition(status, FINAL[verdict.type], "True", verdict.reason, verdict.message, now)
         if verdict.type == SUCCESS:
             status = status | {"completionTime": timestamp(now)}
-    yield from _written(job, status)
+    return (yield from _written(job, status))
 
 
 def _may_leave(progress: Progress, pod: Object, verdict: Verdict | None) -> bool:
@@ -188,7 +222,7 @@ def _release(view: View, key: Key) -> Work:
     """Take the finalizer from a pod whose Job is gone or has ended."""
     pod = view.get(PODS, key)
     if pod is not None and is_tracked(pod) and _is_abandoned(view, pod):
-        yield untracked(pod)
+        yield from sent_unless_gone(untracked(pod))
 
 
 def _is_abandoned(view: View, pod: Object) -> bool:
@@ -217,4 +251,21 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
         yield "pod", key_of(change.new)
 
 
-JOB = Controller("job-controller", (Watched(JOBS, _job_keys), Watched(PODS, _pod_keys)), _reconcile)
+def _batching_s(change: Change) -> float:
+    """Return the delay of a change: only a Job that is new, deleted, finished or has a new spec is handled immediately."""
+    resource, old, new = change
+    if resource == PODS:
+        return BATCH_S if controller_of(change.value) else 0
+    if old is None or new is None or is_finished(new) or old["metadata"]["generation"] != new["metadata"]["generation"]:
+        return 0
+    return BATCH_S
+
+
+JOB = Controller(
+    "job-controller",
+    (Watched(JOBS, _job_keys), Watched(PODS, _pod_keys)),
+    _reconcile,
+    expects=(PODS,),
+    retries=RETRIES,
+    batching_s=_batching_s,
+)

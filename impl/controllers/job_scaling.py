@@ -7,7 +7,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.requests import PODS, Object, create, delete, patch
+from kubeproof.impl.client.requests import PODS, Object, create, delete_by_name, patch_by_name
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.batches import create_slowly
@@ -81,7 +81,7 @@ def remove(pods: Sequence[Object]) -> Scaling:
     for pod in pods:
         response = (yield untracked(pod)) if is_tracked(pod) else None
         if response is None or response.code < 400:
-            response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"])
+            response = yield delete_by_name(PODS.path(*key_of(pod)))
         if response.code < 400 or response.code == 404:
             deleted.append(pod)
         else:
@@ -90,10 +90,8 @@ def remove(pods: Sequence[Object]) -> Scaling:
 
 
 def untracked(pod: Object) -> Request:
-    """Take the finalizer from a pod."""
-    uid = pod["metadata"]["uid"]
-    change = {"uid": uid, "$deleteFromPrimitiveList/finalizers": [FINALIZER]}
-    return patch(PODS.path(*key_of(pod)), uid, {"metadata": change})
+    """Take the finalizer from a pod (removeTrackingFinalizerPatch)."""
+    return patch_by_name(PODS.path(*key_of(pod)), {"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}})
 
 
 def _surplus(progress: Progress, at_least: int) -> list[Object]:
@@ -119,7 +117,8 @@ def _next_indexes(progress: Progress, missing: int) -> list[int]:
 def _create(job: Object, pods: Sequence[Object]) -> Scaling:
     requests = [create(PODS.path(job["metadata"]["namespace"]), pod) for pod in pods]
     created, problem = yield from create_slowly(requests)
-    return Outcome(created=created, problem=problem)
+    # Without a problem, manageJob also counts the pods that a terminating namespace has rejected.
+    return Outcome(created=len(created if problem else requests), problem=problem)
 
 
 def _new_pod(job: Object, prefix: str = "") -> Object:

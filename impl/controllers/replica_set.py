@@ -10,9 +10,9 @@ from collections.abc import Generator
 from functools import partial
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Controller, Next, Step, Watched, sent
+from kubeproof.impl.client.controller import Controller, Next, Step, Watched
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, create, delete, replace
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, create, delete_by_name
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
@@ -29,6 +29,7 @@ from kubeproof.impl.controllers.pods import (
     is_terminating,
     pod_of,
 )
+from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.ties import Pick, first
 
 BURST = 500
@@ -38,14 +39,16 @@ FAILURE = "ReplicaFailure"
 
 def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
     """Return the controller for all ReplicaSets."""
-    pods = Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS))
-    return Controller("replicaset-controller", (Watched(REPLICA_SETS), pods), partial(_reconcile, bugs, pick, REPLICA_SETS))
+    watches = (Watched(REPLICA_SETS), Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS)))
+    return Controller("replicaset-controller", watches, partial(_reconcile, bugs, pick, REPLICA_SETS), expects=(PODS,))
 
 
 def replication_controller(bugs: Bugs) -> Controller:
     """Return the controller for all ReplicationControllers."""
     watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
-    return Controller("replication-controller", watches, partial(_reconcile, bugs, first, REPLICATION_CONTROLLERS))
+    return Controller(
+        "replication-controller", watches, partial(_reconcile, bugs, first, REPLICATION_CONTROLLERS), expects=(PODS,)
+    )
 
 
 def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: None, key: Key, now: float) -> Step:
@@ -61,9 +64,7 @@ def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: 
     status = _status(replica_set, pods, terminating, problem, now)
     if resource == REPLICATION_CONTROLLERS:
         del status["terminatingReplicas"]
-    # Each write of the status triggers another reconcile, so an unchanged status is not written.
-    if status != replica_set["status"]:
-        yield from sent(replace(f"{resource.path(*key)}/status", replica_set | {"status": status}))
+    yield from force_status(resource, replica_set, status)
     min_ready_s = replica_set["spec"].get("minReadySeconds", 0)
     # No event announces that minReadySeconds have passed, so the key is requeued for that time.
     return Next(after_s=available_in_s(pods, min_ready_s, now), has_failed=bool(problem))
@@ -82,9 +83,9 @@ def _scale(
     if surplus:
         for pod in least_missed(pods, _neighbours(view, replica_set), now, min(surplus, BURST), pick):
             # The cached pod may be stale. The version protects a pod that was released meanwhile (kubernetes#138818).
-            checked = ("uid",) if bugs.released_pods_deleted else ("uid", "resourceVersion")
-            preconditions = {name: pod["metadata"][name] for name in checked}
-            response = yield delete(PODS.path(*key_of(pod)), pod["metadata"]["uid"], preconditions=preconditions)
+            preconditions = {name: pod["metadata"][name] for name in ("uid", "resourceVersion")}
+            options = {} if bugs.released_pods_deleted else {"preconditions": preconditions}
+            response = yield delete_by_name(PODS.path(*key_of(pod)), **options)
             if response.code >= 400 and response.code != 404:
                 problem = problem or str(response.body.get("message", ""))
     return problem

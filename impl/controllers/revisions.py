@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed, sent
-from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, Object, Resource, create, delete, get, replace
+from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, Object, Resource, create, delete_by_name, get, replace
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim
 from kubeproof.impl.controllers.pods import reference_to
@@ -32,11 +32,11 @@ def template_in(revision: Object) -> Object:
 
 
 def latest_revision(
-    owner: Object, resource: Resource, history: Sequence[Object], label: str, hash_: Callable[[], str]
-) -> Generator[Request, Response, Object]:
+    owner: Object, history: Sequence[Object], label: str, hash_: Callable[[], str]
+) -> Generator[Request, Response, Object | None]:
     """The revision of the present template. An old one that is used again gets the highest number; else there is a new one.
 
-    Its hash is a label and a part of its name. If another template has the same hash, the next step begins with another one.
+    Its hash is a label and a part of its name. If another template has the same hash, the result is None.
     """
     data = data_of(owner)
     equal = next((each for each in reversed(history) if each["data"] == data), None)
@@ -56,10 +56,7 @@ def latest_revision(
     response = yield create(path, {"metadata": metadata, "data": data, "revision": number})
     if response.code == 409:
         present = yield from sent(get(f"{path}/{metadata['name']}"))
-        if present["data"] == data:
-            return present
-        status = owner["status"] | {"collisionCount": owner["status"].get("collisionCount", 0) + 1}
-        yield replace(f"{resource.path(*key_of(owner))}/status", owner | {"status": status})
+        return present if present["data"] == data else None
     if response.code >= 400:
         raise Failed(str(response.body.get("message")))
     created: Object = response.body
@@ -67,8 +64,8 @@ def latest_revision(
 
 
 def forget(history: Iterable[Object], used: Iterable[Object], limit: int) -> Generator[Request, Response, None]:
-    """Delete the earliest revisions that are not used, beyond a limit."""
+    """Delete the earliest revisions that are not used, beyond a limit. Raises Failed, also if one is deleted already."""
     names = {each["metadata"]["name"] for each in used}
     unused = [each for each in history if each["metadata"]["name"] not in names]
     for each in unused[: max(0, len(unused) - limit)]:
-        yield delete(CONTROLLER_REVISIONS.path(*key_of(each)), each["metadata"]["uid"])
+        yield from sent(delete_by_name(CONTROLLER_REVISIONS.path(*key_of(each))))

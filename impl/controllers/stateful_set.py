@@ -27,13 +27,12 @@ from kubeproof.impl.client.requests import (
     STATEFUL_SETS,
     Object,
     create,
-    delete,
-    delete_by_name,
     get,
     replace,
 )
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
+from kubeproof.impl.controllers.batches import run_slowly
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.limits import pods_of_limit
@@ -44,6 +43,15 @@ from kubeproof.impl.controllers.volume_claims import belong_to_former_pod, claim
 
 HASH_LABEL = "controller.kubernetes.io/hash"
 NAME_LABEL, ORDINAL_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
+COMPARED = (
+    "replicas",
+    "currentReplicas",
+    "readyReplicas",
+    "updatedReplicas",
+    "availableReplicas",
+    "currentRevision",
+    "updateRevision",
+)
 
 
 class Situation(NamedTuple):
@@ -92,20 +100,17 @@ def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
         Watched(CONTROLLER_REVISIONS, no_keys),
         Watched(PERSISTENT_VOLUME_CLAIMS, no_keys),
     )
-    return Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes))
+    return fixes.apply(Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes), expects=()))
 
 
 def _reconcile(bugs: Bugs, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Step:
     stateful_set = view.get(STATEFUL_SETS, key)
     if stateful_set is None:
         return None
+    history = yield from history_of(view, stateful_set, STATEFUL_SETS)
     found = yield from claim(stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
-    history = yield from history_of(view, stateful_set, STATEFUL_SETS)
-    if is_deleted(stateful_set) and not history:
-        return None  # the garbage collector has deleted the revisions, and would do so again
-    new_hash = partial(revision_hash, data_of(stateful_set), stateful_set["status"].get("collisionCount", 0))
-    latest = yield from latest_revision(stateful_set, STATEFUL_SETS, history, HASH_LABEL, new_hash)
+    latest, collisions = yield from _find_latest(stateful_set, history)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
     situation = Situation(stateful_set, current, latest, pods, now)
@@ -116,29 +121,43 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, _memory: None, key: Key, no
             replaced = yield from _advance(bugs, fixes, view, situation)
         except Failed:
             has_failed = True
-    status = _status(situation, replaced)
-    if status != stateful_set["status"]:
-        yield from sent(replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status}))
+    status = _status(situation, replaced) | {"collisionCount": collisions}
+    if _is_inconsistent(stateful_set["status"], status):
+        response = yield replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status})
+        has_failed |= response.code >= 400
     used = {labels_of(pod).get(REVISION_LABEL) for pod in found}
     in_use = [each for each in history if each["metadata"]["name"] in used]
     yield from forget(history, [current, latest, *in_use], stateful_set["spec"]["revisionHistoryLimit"])
     return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
 
 
+def _find_latest(stateful_set: Object, history: list[Object]) -> Generator[Request, Response, tuple[Object, int]]:
+    """Return the revision of the template, and the collision count that gives it a free name (CreateControllerRevision)."""
+    collisions = stateful_set["status"].get("collisionCount", 0)
+    while True:
+        new_hash = partial(revision_hash, data_of(stateful_set), collisions)
+        if latest := (yield from latest_revision(stateful_set, history, HASH_LABEL, new_hash)):
+            return latest, collisions
+        collisions += 1
+
+
 def _advance(bugs: Bugs, fixes: Fixes, view: View, situation: Situation) -> Generator[Request, Response, int]:
     """Do the three parts of a step, and return how many pods the last one has deleted."""
-    for ordinal in situation.ordinals:
-        if situation.is_ordered and ordinal not in situation.pods and not bugs.past_readiness_trusted:
-            yield from _require_ready(situation, ordinal - 1)
-        yield from _sustain(fixes, view, situation, ordinal)
-        if situation.is_ordered and not situation.is_healthy(ordinal):
-            return 0
+    if situation.is_ordered:
+        for ordinal in situation.ordinals:
+            if ordinal not in situation.pods and not bugs.past_readiness_trusted:
+                yield from _require_ready(situation, ordinal - 1)
+            yield from _sustain(fixes, view, situation, ordinal)
+            if not situation.is_healthy(ordinal):
+                return 0
+    else:
+        yield from run_slowly(_sustain(fixes, view, situation, ordinal) for ordinal in situation.ordinals)
     yield from _scale_down(fixes, view, situation)
     if situation.is_ordered and situation.pods.keys() - situation.ordinals:
         return 0  # Scaling takes precedence over updates (processCondemned).
     outdated = _next_outdated(situation)
     for ordinal in outdated:
-        yield from sent_unless_gone(_deletion(fixes, situation.pods[ordinal]))
+        yield from sent_unless_gone(fixes.delete(PODS, situation.pods[ordinal]))
     return len(outdated)
 
 
@@ -165,13 +184,13 @@ def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Wo
         yield from own_claims(view, stateful_set, ordinal, created, is_surplus=False)
     elif has_ended(pod):
         if not is_deleted(pod):
-            yield from sent(_deletion(fixes, pod))
+            yield from sent(fixes.delete(PODS, pod))
     else:
         if phase(pod) == "Pending":
             yield from create_claims(view, stateful_set, ordinal)
-        if not situation.is_ordered or situation.is_healthy(ordinal):
             yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
-            yield from _restore_identity(stateful_set, ordinal, pod)
+        if not situation.is_ordered or situation.is_healthy(ordinal):
+            yield from _restore_identity(view, stateful_set, ordinal, pod)
 
 
 def _scale_down(fixes: Fixes, view: View, situation: Situation) -> Work:
@@ -179,13 +198,14 @@ def _scale_down(fixes: Fixes, view: View, situation: Situation) -> Work:
     surplus = sorted(set(situation.pods) - set(situation.ordinals), reverse=True)
     for ordinal in surplus:
         yield from own_claims(view, situation.stateful_set, ordinal, situation.pods[ordinal], is_surplus=True)
-    first_unhealthy = next((each for each in reversed(surplus) if not situation.is_healthy(each)), None)
-    for ordinal in surplus:
-        pod = situation.pods[ordinal]
-        if not is_deleted(pod) and (not situation.is_ordered or situation.is_available(pod) or ordinal == first_unhealthy):
-            yield from sent(_deletion(fixes, pod))
-        if situation.is_ordered:
-            return
+    pods = [situation.pods[ordinal] for ordinal in surplus]
+    if not situation.is_ordered:
+        yield from run_slowly(sent(fixes.delete(PODS, pod)) for pod in pods if not is_deleted(pod))
+        return
+    if not pods or is_deleted(pods[0]):
+        return
+    if situation.is_available(pods[0]) or all(map(situation.is_healthy, surplus[1:])):
+        yield from sent(fixes.delete(PODS, pods[0]))
 
 
 def _next_outdated(situation: Situation) -> list[int]:
@@ -207,12 +227,6 @@ def _next_outdated(situation: Situation) -> list[int]:
     return []
 
 
-def _deletion(fixes: Fixes, pod: Object) -> Request:
-    """Kubernetes names no uid, although the pod's successor has the same name (realStatefulPodControlObjectManager.DeletePod)."""
-    path = PODS.path(*key_of(pod))
-    return delete(path, pod["metadata"]["uid"]) if fixes.deletes_with_uid else delete_by_name(path)
-
-
 def _new_pod(situation: Situation, ordinal: int) -> Object:
     """A pod below the partition comes back with the template that it had."""
     stateful_set, strategy = situation.stateful_set, situation.stateful_set["spec"]["updateStrategy"]
@@ -228,11 +242,17 @@ def _new_pod(situation: Situation, ordinal: int) -> Object:
     return {"metadata": metadata, "spec": with_claims(spec, stateful_set, ordinal)}
 
 
-def _restore_identity(stateful_set: Object, ordinal: int, pod: Object) -> Generator[Request, Response, None]:
-    """Give an adopted pod the labels of its name. Its volumes cannot be changed: the API server rejects that."""
+def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Object) -> Work:
+    """Give a pod the labels of its name, and its claims their owner. The API server rejects a change of its volumes.
+
+    UpdateStatefulPod also writes the pod if only a claim was wrong.
+    """
     volumes = {each["name"]: each.get("persistentVolumeClaim", {}).get("claimName") for each in pod["spec"].get("volumes") or ()}
     has_claims = claim_names(stateful_set, ordinal).items() <= volumes.items()
-    if labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] and has_claims:
+    if not has_claims:
+        yield from create_claims(view, stateful_set, ordinal)
+    has_changed = yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
+    if labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] and has_claims and not has_changed:
         return
     metadata = pod["metadata"] | {"labels": labels_of(pod) | _identity(stateful_set, ordinal)}
     changed = {
@@ -266,7 +286,9 @@ def _status(situation: Situation, replaced: int) -> Object:
     stateful_set, pods = situation.stateful_set, situation.pods.values()
     current, latest = situation.current["metadata"]["name"], situation.latest["metadata"]["name"]
     revisions = [labels_of(pod).get(REVISION_LABEL) for pod in pods if not is_deleted(pod)]
-    ready, updated, replicas = sum(map(is_ready, pods)), revisions.count(latest), stateful_set["spec"]["replicas"]
+    ready = sum(phase(pod) == "Running" and is_ready(pod) for pod in pods)
+    updated = revisions.count(latest)
+    replicas = stateful_set["spec"]["replicas"]
     of_current = revisions.count(current) - replaced
     if ready == updated == len(pods) == replicas and stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
         current = latest
@@ -278,5 +300,11 @@ def _status(situation: Situation, replaced: int) -> Object:
         "availableReplicas": sum(map(situation.is_available, pods)),
         "currentRevision": current,
         "updateRevision": latest,
-        "collisionCount": stateful_set["status"].get("collisionCount", 0),
     }
+
+
+def _is_inconsistent(old: Object, new: Object) -> bool:
+    """Whether the status must be written. The collision count and conditions alone are no reason (inconsistentStatus)."""
+    if new["observedGeneration"] > old.get("observedGeneration", 0):
+        return True
+    return any(old.get(name, 0) != new.get(name, 0) for name in COMPARED)

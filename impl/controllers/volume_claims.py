@@ -27,7 +27,8 @@ def with_claims(spec: Object, stateful_set: Object, ordinal: int) -> Object:
 
 
 def create_claims(view: View, stateful_set: Object, ordinal: int) -> Generator[Request, Response, None]:
-    """Create the claims of a pod that do not exist. Raises Failed while an old one is being deleted."""
+    """Create the claims of a pod that do not exist. Raises Failed at the end if one is rejected, or is being deleted."""
+    problem = ""
     namespace, names = stateful_set["metadata"]["namespace"], claim_names(stateful_set, ordinal)
     for template in stateful_set["spec"].get("volumeClaimTemplates") or ():
         name = names[template["metadata"]["name"]]
@@ -36,9 +37,13 @@ def create_claims(view: View, stateful_set: Object, ordinal: int) -> Generator[R
             own = {each: template["metadata"].get(each) or {} for each in ("labels", "annotations")}
             own["labels"] = own["labels"] | (stateful_set["spec"]["selector"].get("matchLabels") or {})
             new = {"metadata": {"name": name, **own}, "spec": template["spec"]}
-            yield from sent(create(PERSISTENT_VOLUME_CLAIMS.path(namespace), new))
+            response = yield create(PERSISTENT_VOLUME_CLAIMS.path(namespace), new)
+            if response.code >= 400:
+                problem = f"the claim {name} cannot be created"
         elif is_deleted(present):
-            raise Failed(f"the claim {name} is being deleted")
+            problem = f"the claim {name} is being deleted"
+    if problem:
+        raise Failed(problem)
 
 
 def belong_to_former_pod(view: View, stateful_set: Object, ordinal: int, pod_name: str) -> bool:
@@ -51,8 +56,8 @@ def belong_to_former_pod(view: View, stateful_set: Object, ordinal: int, pod_nam
 
 def own_claims(
     view: View, stateful_set: Object, ordinal: int, pod: Object, *, is_surplus: bool
-) -> Generator[Request, Response, None]:
-    """Set the owner of the claims of a pod, with which the garbage collector deletes them.
+) -> Generator[Request, Response, bool]:
+    """Set the owner of the claims of a pod, with which the garbage collector deletes them. Returns whether one has changed.
 
     `whenScaled: Delete` makes a pod that is to go their owner, `whenDeleted: Delete` the StatefulSet.
     """
@@ -61,10 +66,13 @@ def own_claims(
         owner = pod
     elif _policy(stateful_set, "whenDeleted") == "Delete":
         owner = stateful_set
+    has_changed = False
     for claim in _claims(view, stateful_set, ordinal):
         changed = _with_owner(claim, stateful_set, pod, owner)
         if changed != claim:
             yield from sent(replace(PERSISTENT_VOLUME_CLAIMS.path(*key_of(claim)), changed))
+            has_changed = True
+    return has_changed
 
 
 def _with_owner(claim: Object, stateful_set: Object, pod: Object, owner: Object | None) -> Object:

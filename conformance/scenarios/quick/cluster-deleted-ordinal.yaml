@@ -4,4 +4,4 @@ options: {cluster: deleted-ordinal}
 expected: holds
 refines: [stateful_set, kubelets]
 distinct:
-  - {size: {}, states: 98}
+  - {size: {}, states: 364}

@@ -5,4 +5,4 @@ options: {cluster: failed-ordinal, fixes: deletes_with_uid}
 expected: holds
 refines: [api, admission, ownership, stateful_set]
 distinct:
-  - {size: {}, states: 189}
+  - {size: {}, states: 822}

@@ -4,4 +4,4 @@ options: {cluster: rejected-pod}
 expected: holds
 refines: [replica_set]
 distinct:
-  - {size: {}, states: 189}
+  - {size: {}, states: 456}

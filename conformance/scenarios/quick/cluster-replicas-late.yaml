@@ -5,4 +5,4 @@ size: {late: 1}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 191}
+  - {size: {}, states: 251}

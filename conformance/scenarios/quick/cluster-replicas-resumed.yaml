@@ -4,4 +4,4 @@ options: {cluster: replica-set-break}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 81}
+  - {size: {}, states: 117}

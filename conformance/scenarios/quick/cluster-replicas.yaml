@@ -4,4 +4,4 @@ options: {cluster: replica-set-crash}
 expected: holds
 refines: [api, admission, ownership, replica_set]
 distinct:
-  - {size: {}, states: 82}
+  - {size: {}, states: 98}

@@ -4,4 +4,4 @@ options: {cluster: rolling-update}
 expected: holds
 refines: [availability]
 distinct:
-  - {size: {}, states: 734}
+  - {size: {}, states: 1685}

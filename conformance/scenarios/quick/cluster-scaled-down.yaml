@@ -4,4 +4,4 @@ options: {cluster: scaled-down}
 expected: holds
 refines: [replica_set, ownership]
 distinct:
-  - {size: {}, states: 24}
+  - {size: {}, states: 30}

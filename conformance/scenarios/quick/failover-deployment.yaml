@@ -4,4 +4,4 @@ options: {workload: deployment, fault: crash}
 expected: holds
 refines: [kubelets, scheduling, surge]
 distinct:
-  - {size: {}, states: 204}
+  - {size: {}, states: 203}

@@ -3,4 +3,4 @@ system: failover
 size: {deletions: 1}
 expected: holds
 distinct:
-  - {size: {}, states: 601}
+  - {size: {}, states: 814}

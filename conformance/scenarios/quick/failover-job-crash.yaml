@@ -4,4 +4,4 @@ options: {workload: job, fault: crash}
 expected: holds
 refines: [job, kubelets, scheduling]
 distinct:
-  - {size: {}, states: 57}
+  - {size: {}, states: 76}

@@ -4,4 +4,4 @@ options: {workload: job, fault: etcd-leader}
 expected: holds
 refines: [kubelets]
 distinct:
-  - {size: {}, states: 118}
+  - {size: {}, states: 420}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: cron-job, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 439}
+  - {size: {}, states: 421}

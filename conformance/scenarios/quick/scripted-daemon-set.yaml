@@ -3,4 +3,4 @@ system: scripted
 options: {script: daemon-set, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 201}
+  - {size: {}, states: 193}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: daemon-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 312}
+  - {size: {}, states: 298}

@@ -4,4 +4,4 @@ options: {script: failing-job, delays: true}
 expected: holds
 refines: [job]
 distinct:
-  - {size: {}, states: 82}
+  - {size: {}, states: 79}

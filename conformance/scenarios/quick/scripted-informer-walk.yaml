@@ -3,4 +3,4 @@ system: scripted
 options: {script: informer-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 273}
+  - {size: {}, states: 279}

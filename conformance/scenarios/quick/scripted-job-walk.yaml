@@ -3,4 +3,4 @@ system: scripted
 options: {script: job-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 503}
+  - {size: {}, states: 550}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: parallel-update, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 70}
+  - {size: {}, states: 68}

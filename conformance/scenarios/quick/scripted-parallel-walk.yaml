@@ -3,4 +3,4 @@ system: scripted
 options: {script: parallel-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 499}
+  - {size: {}, states: 500}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: partition, delays: true}
 expected: holds
 distinct:
-  - {size: {}, states: 214}
+  - {size: {}, states: 207}

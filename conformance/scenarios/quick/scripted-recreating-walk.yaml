@@ -3,4 +3,4 @@ system: scripted
 options: {script: recreating-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 212}
+  - {size: {}, states: 211}

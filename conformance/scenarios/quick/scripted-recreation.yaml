@@ -4,4 +4,4 @@ options: {script: recreation, delays: true}
 expected: holds
 refines: [surge, rolling_update]
 distinct:
-  - {size: {}, states: 516}
+  - {size: {}, states: 514}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: replica-set, delays: true, breaks: true, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 556}
+  - {size: {}, states: 563}

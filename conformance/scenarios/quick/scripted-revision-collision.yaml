@@ -3,4 +3,4 @@ system: scripted
 options: {script: revision-collision}
 expected: holds
 distinct:
-  - {size: {}, states: 12}
+  - {size: {}, states: 11}

@@ -4,4 +4,4 @@ options: {script: rolling-update, delays: true, crashes: true}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 740}
+  - {size: {}, states: 744}

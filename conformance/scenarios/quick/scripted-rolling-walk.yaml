@@ -3,4 +3,4 @@ system: scripted
 options: {script: rolling-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 530}
+  - {size: {}, states: 527}

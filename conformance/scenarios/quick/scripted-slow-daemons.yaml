@@ -3,4 +3,4 @@ system: scripted
 options: {script: slow-daemons}
 expected: holds
 distinct:
-  - {size: {}, states: 73}
+  - {size: {}, states: 69}

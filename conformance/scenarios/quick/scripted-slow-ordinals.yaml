@@ -3,4 +3,4 @@ system: scripted
 options: {script: slow-ordinals}
 expected: holds
 distinct:
-  - {size: {}, states: 119}
+  - {size: {}, states: 113}

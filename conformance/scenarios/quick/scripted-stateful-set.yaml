@@ -3,4 +3,4 @@ system: scripted
 options: {script: stateful-set, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 730}
+  - {size: {}, states: 724}

@@ -4,4 +4,4 @@ options: {script: stuck-rollout, delays: true}
 expected: holds
 refines: [surge]
 distinct:
-  - {size: {}, states: 584}
+  - {size: {}, states: 570}

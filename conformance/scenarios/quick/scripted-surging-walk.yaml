@@ -3,4 +3,4 @@ system: scripted
 options: {script: surging-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 335}
+  - {size: {}, states: 327}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: uncounted-pods}
 expected: holds
 distinct:
-  - {size: {}, states: 118}
+  - {size: {}, states: 125}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: unready-ordinals}
 expected: holds
 distinct:
-  - {size: {}, states: 36}
+  - {size: {}, states: 35}

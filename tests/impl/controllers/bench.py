@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Callable, Collection, Iterable
 from random import Random
 from typing import Any
 
 from kubeproof.impl.apiserver.alone import Alone
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.times import timestamp
 
 PATHS = {
@@ -40,6 +41,10 @@ class Bench:
         self.now, self.log = 1_800_000_000.0, list[str]()
         self.requests: list[Request] = []
         """All requests of the controllers, also those that were rejected."""
+        self.late: Collection[Resource] = ()
+        """The collections whose events the controllers do not get."""
+        self.fails: Callable[[Request], bool] = lambda _request: False
+        """Whether a request of the controllers gets status 500."""
         self._server = Alone(lambda: timestamp(self.now), Random(1))
         self.send("POST", "/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
         self._manager = ControllerManager(controllers, self._handle, lambda: None)
@@ -94,11 +99,17 @@ class Bench:
         """The bodies of the controllers' requests with a method, and with a path that has this end."""
         return [json.loads(each.body) for each in self.requests if each.method == method and each.path.endswith(end)]
 
+    def sent(self) -> list[str]:
+        """The requests of the controllers in the default namespace since the last call, without Events: `PUT jobs/a/status`."""
+        found = [f"{each.method} {each.path.split('/default/')[1]}" for each in self.requests if "/default/" in each.path]
+        self.requests.clear()
+        return [each for each in found if " events" not in each]
+
     def settle(self, seconds: float = 3) -> None:
         """Let the controllers and nodes work, until they have nothing to do for some seconds."""
         idle_at = self.now + seconds
         for _ in range(10_000):
-            if self._manager.update(self.now):
+            if self._manager.update(self.now, self.late):
                 for _ in self._manager.sync(self.now):
                     pass
             elif sum(self._play(pod) for pod in self.all("Pod")):
@@ -157,6 +168,8 @@ class Bench:
 
     def _handle(self, request: Request) -> Any:
         self.requests.append(request)
+        if self.fails(request):
+            return Response(500, {"kind": "Status", "message": "etcdserver: request timed out"})
         response = self._server.handle(request)
         if request.method != "GET" and not request.path.endswith("/status") and response.code < 400:
             verb = {"POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}[request.method]

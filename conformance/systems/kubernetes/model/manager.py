@@ -147,7 +147,7 @@ class Manager(Program):
         workers, pending = Workers(self._controllers(state), self.bugs), []
         for path, resource in self.watched.items():
             new = yield from opened(path, at_the_start(self.bugs), server, now)
-            workers.observe(resource, News([*map(watch_event, new.first)], True, self._version(new)))
+            workers.observe(resource, News([*map(watch_event, new.first)], True, self._version(new)), now)
             pending.append(new.later)
         return Done(state._replace(workers=self._exported(workers), pending=tuple(pending)))
 
@@ -158,7 +158,7 @@ class Manager(Program):
 
     def _seen(self, state: Managing, at: int, news: News, later: tuple[Seen, ...]) -> Done:
         workers = self._restored(state, self._controllers(state))
-        workers.observe([*self.watched.values()][at], news)
+        workers.observe([*self.watched.values()][at], news, api.START)
         return Done(state._replace(workers=self._exported(workers), pending=put(state.pending, at, later)))
 
     def _sync(self, state: Managing, number: int, key: Hashable, now: float) -> Work:

@@ -108,8 +108,9 @@ def _revised(
     values = [controllers.objects[each] for each in objects]
     owner, kind = values[0], values[0]["kind"]
     if kind == "Deployment":
-        step = create_newest(rollout_of(owner, values[1:]), replicas, NOW)
-        plan = controllers.planned("", step, number, values, 0, view_of(values))
+        view = view_of(values)
+        step = create_newest(view, rollout_of(owner, values[1:]), replicas, NOW)
+        plan = controllers.planned("", step, number, values, 0, view)
     elif kind == "StatefulSet":
         ordinals = [*map(ordinal_of, pods), 0]
         at_once = controllers.with_spec(

@@ -207,6 +207,7 @@ class Controllers:
                 body = view.get(resource, (namespace, name))
             elif resource == PODS and request.method == "POST":
                 operations.append(self._creation(workload, values[position], body))
+                body = body | {"metadata": body["metadata"] | {"name": "", "creationTimestamp": timestamp(NOW)}}
             elif resource == PODS and request.method == "DELETE":
                 operations.append(Deletion(indexes[name]))
             elif request.method == "POST" and resource != PERSISTENT_VOLUME_CLAIMS:

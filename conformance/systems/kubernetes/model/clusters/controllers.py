@@ -57,7 +57,7 @@ REPLICA_SET, STATEFUL_SET = REPLICA_SETS.path(DEFAULT, "web"), STATEFUL_SETS.pat
 
 def run(bugs: Bugs, controller: Controller, **faults: Any) -> Manager:
     """A program with one controller."""
-    return Manager(lambda _: (controller,), bugs.of(ClientBugs()), **faults)
+    return Manager(lambda _: (bugs.fixes.apply(controller),), bugs.of(ClientBugs()), **faults)
 
 
 def watching(controller: Controller, *resources: Resource) -> Controller:

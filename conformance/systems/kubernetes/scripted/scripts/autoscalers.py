@@ -36,11 +36,11 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 )
 from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, Resource
 from kubeproof.impl.controllers.autoscaler import autoscaler
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.replica_set import replica_set
 
-CONTROLLERS = replica_set(Bugs()), autoscaler(OPTIONS)
+CONTROLLERS = replica_set(AS_RELEASED), autoscaler(OPTIONS)
 RULES = autoscalers.autoscalers_keep_their_range, autoscalers.autoscalers_follow_the_load, autoscalers.autoscalers_keep_their_pace
 
 

@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.replica_sets import empty_set
 from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.replica_set import replica_set
@@ -37,7 +37,7 @@ PAUSE, RESUME = (patch(DEPLOYMENTS, "web", spec={"paused": value}) for value in 
 
 
 def _script(rules: Sequence[Rule], *actions: Action, **spec: Any) -> Script:
-    controllers = with_events(DEPLOYMENT), replica_set(Bugs())
+    controllers = with_events(DEPLOYMENT), replica_set(AS_RELEASED)
     setup = ACCOUNT, workload(DEPLOYMENTS, **spec)
     return Script(rules, setup, [*actions, Converge(1)], controllers, kubelets="a", disturbed=("replicasets", "pods"))
 

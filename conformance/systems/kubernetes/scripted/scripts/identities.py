@@ -45,10 +45,12 @@ from kubeproof.impl.client.requests import (
     SERVICE_ACCOUNTS,
     STATEFUL_SETS,
 )
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set as controller
+from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION
 
 ORDER = identities.ordinals_start_in_order, identities.ordinals_end_in_order
 RELABELLED = patch(NODES, "b", metadata={"labels": {"agent": None}})
@@ -71,7 +73,8 @@ def stateful_set() -> Script:
         report("web-0", "False", "Failed"),
     ]
     rules = *ORDER, identities.claims_are_retained
-    return Script(rules, setup, actions, [with_events(controller(Bugs()))], disturbed=("pods", "statefulsets"))
+    fixed = Script(rules, setup, actions, [with_events(controller(Bugs()))], disturbed=("pods", "statefulsets"))
+    return fixed.as_released([identities.ordinals_start_in_order], controllers=[with_events(controller(AS_RELEASED))])
 
 
 def partition() -> Script:
@@ -85,7 +88,7 @@ def partition() -> Script:
     actions = [new_image(STATEFUL_SETS, "unready"), Wait(2), together(new_image(STATEFUL_SETS, "app:2"), remove("web-2"))]
     actions += [Wait(2), remove("web-0")]
     rules = *ORDER, identities.partitions_keep_their_template, identities.used_revisions_stay
-    return Script(rules, setup, actions, [controller(Bugs())], kubelets="a", disturbed=["pods"])
+    return Script(rules, setup, actions, [controller(AS_RELEASED)], kubelets="a", disturbed=["pods"])
 
 
 def parallel_update() -> Script:
@@ -93,7 +96,7 @@ def parallel_update() -> Script:
     strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 2}}
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=4, podManagementPolicy="Parallel", updateStrategy=strategy)
     return Script(
-        ORDER, setup, [new_image(STATEFUL_SETS, "unready"), Wait(2)], [controller(Bugs())], kubelets="a", disturbed=["pods"]
+        ORDER, setup, [new_image(STATEFUL_SETS, "unready"), Wait(2)], [controller(AS_RELEASED)], kubelets="a", disturbed=["pods"]
     )
 
 
@@ -108,7 +111,7 @@ def slow_ordinals() -> Script:
         *(workload(STATEFUL_SETS, replicas=3, minReadySeconds=5), Wait(16), new_image(STATEFUL_SETS, "app:2"), Wait(20)),
         *(updated("app:3", "RollingUpdate", {"maxUnavailable": "50%"}), Wait(20), updated("app:4", "OnDelete", None), Wait(2)),
     ]
-    return Script(ORDER, [ACCOUNT], actions, [controller(Bugs())], kubelets="a")
+    return Script(ORDER, [ACCOUNT], actions, [controller(AS_RELEASED)], kubelets="a")
 
 
 def stateful_claims() -> Script:
@@ -121,7 +124,23 @@ def stateful_claims() -> Script:
         *(remove("web-1"), scale(STATEFUL_SETS, 2), delete(PERSISTENT_VOLUME_CLAIMS, "data-web-0"), remove("web-0")),
     ]
     rules = *ORDER, identities.claims_are_retained, identities.ordinals_keep_their_identity
-    return Script(rules, setup, actions, [controller(Bugs())])
+    return Script(rules, setup, actions, [controller(AS_RELEASED)])
+
+
+def stale_claim() -> Script:
+    """A StatefulSet that deletes the claims of surplus pods is scaled down, and up again before the pod is removed."""
+    policy = {"whenScaled": "Delete"}
+    setup = ACCOUNT, _stateful(replicas=2, persistentVolumeClaimRetentionPolicy=policy), report("web-0"), report("web-1")
+    actions = [
+        scale(STATEFUL_SETS, 1),
+        scale(STATEFUL_SETS, 2),
+        remove("web-1"),
+        delete(PERSISTENT_VOLUME_CLAIMS, "data-web-1"),
+        Converge(120),
+    ]
+    rules = identities.claims_are_retained, identities.ordinals_are_complete
+    fixed = Script(rules, setup, actions, [controller(AS_RELEASED, Fixes(retries_stale_claims=True)), CLAIM_PROTECTION])
+    return fixed.as_released([identities.ordinals_are_complete], controllers=[controller(AS_RELEASED), CLAIM_PROTECTION])
 
 
 def unready_ordinals() -> Script:
@@ -135,7 +154,7 @@ def unready_ordinals() -> Script:
         *(report("db-1", "False"), report("db-2", "False"), patch(STATEFUL_SETS, "db", spec={"replicas": 1}), report("db-1")),
         *(remove("db-2"), new_image(STATEFUL_SETS, "app:2"), report("web-0"), remove("web-1")),
     ]
-    return Script(ORDER, setup, actions, [controller(Bugs())])
+    return Script(ORDER, setup, actions, [controller(AS_RELEASED)])
 
 
 def revision_collision() -> Script:
@@ -150,7 +169,7 @@ def revision_collision() -> Script:
 
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=0)
     actions = Decide(taken), scale(STATEFUL_SETS, 1), Converge(5)
-    return Script([*CONDUCT, identities.ordinals_keep_their_identity], setup, actions, [controller(Bugs())])
+    return Script([*CONDUCT, identities.ordinals_keep_their_identity], setup, actions, [controller(AS_RELEASED)])
 
 
 def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
@@ -191,6 +210,6 @@ def slow_daemons() -> Script:
 
 
 SCRIPTS = (
-    *(stateful_set, partition, parallel_update, slow_ordinals, stateful_claims),
+    *(stateful_set, partition, parallel_update, slow_ordinals, stateful_claims, stale_claim),
     *(daemon_set, daemon_surge, slow_daemons, unready_ordinals, revision_collision),
 )

@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import jobs
-from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, workloads_keep_to_their_pods
+from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, what_is_foreign_stays, workloads_keep_to_their_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, nth_pod, remove, report, template
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
@@ -27,14 +27,18 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.churn import without_lag
 from kubeproof.conformance.systems.kubernetes.scripted.walks import IS_DELETED, some_pod, status, walk
 from kubeproof.impl.client.requests import CRON_JOBS, JOBS, PODS
 from kubeproof.impl.controllers.cron_job import cron_job as cron_controller
 from kubeproof.impl.controllers.events import with_events
-from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.controllers.job import JOB as BATCHING_JOB
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
+JOB = BATCHING_JOB._replace(batching_s=lambda _change: 0)
+"""It follows each action of a script, as the real one does if its second of batching happens to end just then."""
 COUNTS = (
     jobs.parallelism_is_kept,
     jobs.completions_not_exceeded,
@@ -44,7 +48,7 @@ COUNTS = (
     jobs.jobs_end,
 )
 DECISIONS = (
-    *(*CONDUCT, workloads_keep_to_their_pods, *COUNTS[:-1]),
+    *(what_is_foreign_stays, workloads_keep_to_their_pods, *COUNTS[:-1]),
     *(jobs.decided_jobs_start_nothing, jobs.running_pods_of_jobs_stay),
 )
 SCHEDULES = jobs.schedules_are_kept, jobs.running_jobs_stay
@@ -65,7 +69,7 @@ def job() -> Script:
     """A Job needs three successes, two at a time. One pod fails, and one is removed as soon as it has succeeded."""
     actions = together(SUCCEEDS, remove(nth_pod(0))), FAILS, Wait(11), SUCCEEDS, SUCCEEDS, Converge(1)
     setup = ACCOUNT, _job(completions=3, parallelism=2)
-    return Script([*COUNTS, jobs.backoff_limit_is_kept], setup, actions, [with_events(JOB)])
+    return Script([*COUNTS, jobs.backoff_limit_is_kept], setup, actions, [with_events(JOB)], disturbed=("pods", "jobs/status"))
 
 
 def failing_job() -> Script:
@@ -243,10 +247,19 @@ def unseen_cron_jobs() -> Script:
         *(Fail("PUT", "cronjobs/status"), Wait(61), Converge(30), Wait(60), Delay(["jobs"]), SUCCEEDS, Converge(10), SUCCEEDS),
         *(Converge(1), Delay(["jobs"]), Fail("POST", "jobs"), Wait(20), Converge(20), Fail("GET", "jobs"), Wait(60), Converge(1)),
     ]
-    rules = *CONDUCT, *SCHEDULES, jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
-    return Script(
-        rules, [ACCOUNT, other, create(CRON_JOBS, "web", spec=spec)], actions, [cron_controller(OPTIONS.time_zones), JOB]
-    )
+    rules = what_is_foreign_stays, *SCHEDULES, jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
+    setup = ACCOUNT, other, create(CRON_JOBS, "web", spec=spec)
+    fixed = Script(rules, setup, actions, [cron_controller(OPTIONS.time_zones, Fixes(adopts_existing_jobs=True)), JOB])
+    hazards = jobs.cron_jobs_know_their_jobs, jobs.cron_jobs_start_on_time
+    return fixed.as_released(hazards, controllers=[cron_controller(OPTIONS.time_zones), JOB])
+
+
+def stale_job() -> Script:
+    """One of the two pods of a Job succeeds, and the controller observes the removal of its finalizer before the new count."""
+    rules = [without_lag(jobs.completions_not_exceeded)]
+    actions = _job(completions=2, parallelism=2), Converge(1), Delay(["jobs"]), SUCCEEDS, Wait(2), Converge(1)
+    fixed = Script([what_is_foreign_stays, *rules], [ACCOUNT], actions, [Fixes(awaits_own_writes=True).apply(JOB)])
+    return fixed.as_released(rules, controllers=[JOB])
 
 
 def expiring_jobs() -> Script:
@@ -259,10 +272,10 @@ def expiring_jobs() -> Script:
         *(delete(JOBS, "replaced", propagationPolicy="Background"), _job(name="replaced", ttlSecondsAfterFinished=0)),
     )
     actions = Wait(8), Delay(["jobs"]), changes, Wait(5), Converge(20)
-    return Script([*CONDUCT, jobs.jobs_stay_until_they_expire], setup, actions, [JOB, TTL_AFTER_FINISHED])
+    return Script([what_is_foreign_stays, jobs.jobs_stay_until_they_expire], setup, actions, [JOB, TTL_AFTER_FINISHED])
 
 
 SCRIPTS = (
     *(job, failing_job, indexed_job, suspended_job, work_queue, job_policies),
-    *(late_cron_job, cron_job, job_walk, unseen_cron_jobs, expiring_jobs, uncounted_pods),
+    *(late_cron_job, cron_job, job_walk, unseen_cron_jobs, stale_job, expiring_jobs, uncounted_pods),
 )

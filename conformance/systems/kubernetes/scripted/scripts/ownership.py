@@ -159,7 +159,7 @@ def deleted_workloads() -> Script:
     ]
     losses = [remove(nth_pod(number)) for number in reversed(range(5))]
     actions = *workloads.values(), *deletions, together(*losses), new_image(DEPLOYMENTS, "app:2"), Wait(61)
-    controllers = DEPLOYMENT, replica_set(Bugs()), stateful_set(Bugs()), DAEMON_SET, JOB, cron_job(OPTIONS.time_zones)
+    controllers = DEPLOYMENT, replica_set(AS_RELEASED), stateful_set(AS_RELEASED), DAEMON_SET, JOB, cron_job(OPTIONS.time_zones)
     return Script([ownership.deleted_owners_create_nothing], [ACCOUNT, node("a")], actions, controllers)
 
 

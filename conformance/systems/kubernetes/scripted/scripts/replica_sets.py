@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Send, delete, patch, racing, together
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICE_ACCOUNTS
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.replica_set import replica_set as controller
 from kubeproof.impl.controllers.replica_set import replication_controller
@@ -40,7 +40,7 @@ def replica_set() -> Script:
     """A ReplicaSet with two pods grows to four, loses one, and shrinks to two."""
     setup = ACCOUNT, workload(REPLICA_SETS, replicas=2), report(nth_pod(0))
     actions = scale(REPLICA_SETS, 4), report(nth_pod(1), "False", "Failed"), scale(REPLICA_SETS, 2), Converge(1)
-    return Script(COUNTS, setup, actions, [with_events(controller(Bugs()))])
+    return Script(COUNTS, setup, actions, [with_events(controller(AS_RELEASED))])
 
 
 def adoption() -> Script:
@@ -62,7 +62,8 @@ def adoption() -> Script:
         *(together(delete(REPLICA_SETS, "cache"), empty_set("cache", "none")), pod("later", {"app": "cache"}), Converge(1)),
     ]
     rules = *COUNTS, replicas.only_orphans_are_adopted, replicas.released_pods_stay
-    return Script(rules, [*setup, *others], actions, [controller(Bugs())])
+    fixed = Script(rules, [*setup, *others], actions, [controller(Bugs())])
+    return fixed.as_released([replicas.released_pods_stay], controllers=[controller(AS_RELEASED)])
 
 
 def scheduled_replicas() -> Script:
@@ -71,14 +72,14 @@ def scheduled_replicas() -> Script:
     setup = ACCOUNT, node("a", allocatable={"cpu": "3"}), node("b", allocatable={"cpu": "2"}), pods
     actions = scale(REPLICA_SETS, 3), remove(nth_pod(0)), scale(REPLICA_SETS, 2), Converge(1)
     rules = *COUNTS, placement.capacity_is_kept
-    return Script(rules, setup, actions, [controller(Bugs())], scheduler=CORRECT, disturbed=("pods", "pods/binding"))
+    return Script(rules, setup, actions, [controller(AS_RELEASED)], scheduler=CORRECT, disturbed=("pods", "pods/binding"))
 
 
 def replication() -> Script:
     """A ReplicationController grows and shrinks."""
     setup = ACCOUNT, workload(REPLICATION_CONTROLLERS, replicas=2, selector=WEB)
     actions = scale(REPLICATION_CONTROLLERS, 3), scale(REPLICATION_CONTROLLERS, 1), Converge(1)
-    return Script(COUNTS, setup, actions, [replication_controller(Bugs())])
+    return Script(COUNTS, setup, actions, [replication_controller(AS_RELEASED)])
 
 
 SCRIPTS = replica_set, adoption, scheduled_replicas, replication

@@ -12,8 +12,8 @@ from kubeproof.conformance.systems.kubernetes.rules import identities, replicas
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.rules.conduct import (
     BYSTANDER,
-    CONDUCT,
     caches_equal_the_store,
+    what_is_foreign_stays,
     workloads_keep_to_their_pods,
 )
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
@@ -66,14 +66,16 @@ from kubeproof.impl.client.requests import (
     STATEFUL_SETS,
     Resource,
 )
-from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION
 
-RULES = *CONDUCT, workloads_keep_to_their_pods
+RULES = what_is_foreign_stays, workloads_keep_to_their_pods
+"""The controllers of workloads delete by name, so they do not keep writes_are_conditional."""
 KUBELETS_CATCH_UP = Decide(lambda history: kubelets_catch_up(history, Random(0)))
 FOREIGN_OWNER = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "web", "uid": "widget"}
 SETUP = (
@@ -109,14 +111,16 @@ def informer_walk() -> Script:
     just_behind = Delay(["replicasets"]), scale(REPLICA_SETS, 1), pod("db"), Delay(["pods"]), Converge(1)
     rules = *RULES, caches_equal_the_store, replicas.replicas_not_exceeded, replicas.replicas_are_reached
     actions = *just_behind, *walk(24, moves, faults)
-    return Script(rules, [*SETUP, workload(REPLICA_SETS, replicas=0)], actions, [replica_set(Bugs())])
+    return Script(rules, [*SETUP, workload(REPLICA_SETS, replicas=0)], actions, [replica_set(AS_RELEASED)])
 
 
 def _deployment(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spec: Any) -> Script:
     setup = *SETUP, workload(DEPLOYMENTS, revisionHistoryLimit=1, **spec), KUBELETS_CATCH_UP
     images = _images(DEPLOYMENTS)
     actions = walk(rounds, [*moves, images, images, kubelets_catch_up, BECOMES_READY, BECOMES_UNREADY])
-    return Script([*RULES, *rules, replicas.history_is_cleaned_up_safely], setup, [*actions], [DEPLOYMENT, replica_set(Bugs())])
+    return Script(
+        [*RULES, *rules, replicas.history_is_cleaned_up_safely], setup, [*actions], [DEPLOYMENT, replica_set(AS_RELEASED)]
+    )
 
 
 def rolling_walk() -> Script:
@@ -174,12 +178,14 @@ def _stateful(rounds: int, **spec: Any) -> Script:
         *(identities.used_revisions_stay, identities.revisions_become_current_at_the_end),
     )
     setup = *SETUP, pod("db-1", WEB, BYSTANDER), created
-    return Script(rules, setup, [*walk(rounds, moves)], [stateful_set(Bugs()), CLAIM_PROTECTION])
+    return Script(rules, setup, [*walk(rounds, moves)], [stateful_set(AS_RELEASED), CLAIM_PROTECTION])
 
 
 def ordered_walk() -> Script:
     """An ordered StatefulSet gets new templates, sizes, strategies and policies, while its pods terminate and fail."""
-    return _stateful(70)
+    released = _stateful(70)
+    fixed = released._replace(controllers=[stateful_set(AS_RELEASED, Fixes(retries_stale_claims=True)), CLAIM_PROTECTION])
+    return fixed.as_released([identities.ordinals_are_complete], controllers=released.controllers)
 
 
 def parallel_walk() -> Script:

@@ -1,0 +1,6 @@
+# A Job's cache lags behind that of its pods, and it starts a surplus pod. Kubernetes 1.36 waits for its own writes.
+system: scripted
+options: {script: stale-job}
+expected: holds
+distinct:
+  - {size: {}, states: 1}
