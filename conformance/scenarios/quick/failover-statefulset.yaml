@@ -4,4 +4,4 @@ options: {workload: statefulset, fault: node}
 expected: holds
 refines: [kubelets, scheduling]
 distinct:
-  - {size: {}, states: 1808}
+  - {size: {}, states: 1815}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: adoption, races: true, delays: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 1362}
+  - {size: {}, states: 1370}

@@ -4,4 +4,4 @@ options: {script: job, delays: true, crashes: true, errors: true}
 expected: holds
 refines: [job]
 distinct:
-  - {size: {}, states: 660}
+  - {size: {}, states: 566}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: ordered-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 727}
+  - {size: {}, states: 728}

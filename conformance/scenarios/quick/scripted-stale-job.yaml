@@ -3,4 +3,4 @@ system: scripted
 options: {script: stale-job}
 expected: holds
 distinct:
-  - {size: {}, states: 1}
+  - {size: {}, states: 20}

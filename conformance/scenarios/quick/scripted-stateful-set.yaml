@@ -3,4 +3,4 @@ system: scripted
 options: {script: stateful-set, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 724}
+  - {size: {}, states: 723}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: unseen-cron-jobs}
 expected: holds
 distinct:
-  - {size: {}, states: 59}
+  - {size: {}, states: 51}
