@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
 
+from kubeproof.impl.apiserver.bugs import AS_RELEASED as SERVER_AS_RELEASED
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.cloud import Bugs as CloudBugs
@@ -40,6 +41,10 @@ AS_RELEASED = Bugs(controllers=CONTROLLERS_AS_RELEASED, cloud=CLOUD_AS_RELEASED,
 
 NAMES = tuple(field.name for part in NO_BUGS for field in fields(part))
 """The names of all switches."""
+RELEASED_NAMES = tuple(
+    field.name for part in (SERVER_AS_RELEASED, *AS_RELEASED) for field in fields(part) if getattr(part, field.name)
+)
+"""The names of those that the release has, also in its API server."""
 
 
 def switched_on(names: Collection[str]) -> Bugs:

@@ -1,6 +1,6 @@
 # The response to a binding is lost, and the scheduler reserves the capacity until it has read the pod.
 system: control-plane
-options: {cluster: unknown-binding}
+options: {cluster: unknown-binding, without: unknown_binding_forgotten}
 expected: holds
 refines: [api, admission, ownership, scheduling]
 distinct:

@@ -1,6 +1,6 @@
 # A pod is deleted while the response to its binding gets lost.
 system: control-plane
-options: {cluster: doubtful-binding}
+options: {cluster: doubtful-binding, without: unknown_binding_forgotten}
 expected: holds
 refines: [scheduling]
 distinct:

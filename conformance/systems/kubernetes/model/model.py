@@ -24,6 +24,7 @@ from kubeproof.impl.apiserver.bugs import KNOWN_BUGS as SERVER_BUGS
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import KNOWN_BUGS as CLIENT_BUGS
 from kubeproof.impl.cloud.bugs import KNOWN_BUGS as CLOUD_BUGS
+from kubeproof.impl.control_plane.bugs import RELEASED_NAMES
 from kubeproof.impl.controllers.bugs import KNOWN_BUGS as CONTROLLER_BUGS
 from kubeproof.impl.node.bugs import KNOWN_BUGS as NODE_BUGS
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
@@ -50,12 +51,16 @@ def model(
     lost_answers: int = 0,
     bugs: Sequence[str] = (),
     fixes: str = "",
+    without: str = "",
 ) -> Model:
     """Build the model of a cluster, with faults beside its own.
 
     `late` writes take time while everything else goes on. Controllers and schedulers crash, their watches break, and schedulers
     get no answer, so many times. `fixes` names switches of impl/controllers/fixes.py, separated by commas.
+
+    `without` names a bug of the release whose absence the cluster's property needs. It is then not reported as holding.
     """
+    require_known("options.without", [without] if without else [], RELEASED_NAMES)
     require_known("bugs", bugs, KNOWN_BUGS)
     on = Bugs(bugs, fixes)
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
@@ -87,6 +92,7 @@ def model(
         narrate=partial(narrate, system),
         bounds={LAG: min([lag for each in made.programs.values() for lag in _lags(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
+        not_guaranteed={made.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
         **_promised(server, system.names, made, tuple(name for name in budgets if name != "time")),
     )
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubeproof.impl.control_plane.bugs import RELEASED_NAMES
+
 
 class Found(NamedTuple):
     """With the bug, the seed violates the property; without it, everything holds.
@@ -83,3 +85,10 @@ FOUND = (
     Found("update_without_resource_version", "", 1, "convergence"),
     Found("version_never_required", "", 1, "updates_kept", workload="scripts"),
 )
+
+NOT_GUARANTEED = {
+    row.property: f"kept here, but Kubernetes does not guarantee it: --bug {row.bug} injects its flaw"
+    for row in FOUND
+    if row.bug in RELEASED_NAMES
+} | {"one_active_leader": "kept here, but Kubernetes does not guarantee it: it does not fence a former leader"}
+"""The properties that the simulated cluster keeps only because it is better than the release. They never count as holding."""

@@ -17,6 +17,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, Broken
+from kubeproof.conformance.systems.kubernetes.simulation.bugs import NOT_GUARANTEED
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import problems
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan, plan_from, plan_of
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
@@ -131,7 +132,10 @@ class _Simulation:
         unknown = {name: judged.remark for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN}
         held += sorted(self._safety.checked.union(*[each.checked for each in self._people.values()]))
         lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(judged.not_judged) | unknown
-        details = self._details() | judged_as([*held, CONVERGENCE], [each.property for each in violations], lacking)
+        held.append(CONVERGENCE)
+        lacking |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in held}
+        held = [name for name in held if name not in NOT_GUARANTEED]
+        details = self._details() | judged_as(held, [each.property for each in violations], lacking)
         if violations:
             return self._violated(violations[0], details, judged.violations[0].evidence if judged.violations else ())
         return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
