@@ -38,16 +38,20 @@ ALTERNATIVES = {
 }
 """Inside another message, these are the only field of a message (RequestOp, ResponseOp, WatchRequest), with this number."""
 
+FIRST_OPERAND = 4
+"""The number of the first field in the oneof of Compare. They have the order of CompareTarget."""
+
 
 def encode(message: Any) -> bytes:
-    """Write a message. Fields with their defaults are left out."""
+    """Write a message. Fields with their defaults are left out, unless they are the chosen one of a oneof."""
     type_: Any = type(message)
     written = bytearray()
+    chosen = FIRST_OPERAND + message.target if type_ is store.Compare else None
     for number, value in zip(_numbers(type_), message, strict=True):
         if type(value) is tuple:
             for element in value:
                 written += write_field(number, _plain(element))
-        elif value:
+        elif value or number == chosen:
             written += write_field(number, _plain(value))
     return bytes(written)
 

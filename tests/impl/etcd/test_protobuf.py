@@ -34,7 +34,10 @@ MESSAGES = [
     (PUT, PUT_BYTES),
     (RangeRequest(limit=-1, serializable=True), b"\x18" + 9 * b"\xff" + b"\x01\x38\x01"),
     (LeaseGrantRequest(ttl=5, id=7), b"\x08\x05\x10\x07"),
-    (Compare(CompareResult.NOT_EQUAL, CompareTarget.MOD, b"k", range_end=b"l"), b"\x08\x03\x10\x02\x1a\x01k\x82\x04\x01l"),
+    (
+        Compare(CompareResult.NOT_EQUAL, CompareTarget.MOD, b"k", range_end=b"l"),
+        b"\x08\x03\x10\x02\x1a\x01k\x30\x00\x82\x04\x01l",
+    ),
     (TxnRequest(success=(PUT, TxnRequest())), b"\x12\x0b\x12\x09" + PUT_BYTES + b"\x12\x02\x22\x00"),
     (TxnResponse(ResponseHeader(3), True, (PutResponse(),)), b"\x0a\x02\x18\x03\x10\x01\x1a\x02\x12\x00"),
     (
