@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import campaign_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import progress
@@ -93,3 +94,4 @@ def _list_plans(component: Component) -> None:
 
 _add_command("controller-manager", "statefulset")
 _add_command("scheduler", "binding")
+conform.add_command(store)

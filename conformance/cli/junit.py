@@ -15,6 +15,7 @@ from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.hazards import summary_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
+from kubeproof.conformance.report.store import store_lines
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}
@@ -48,6 +49,8 @@ def _lines(result: Result) -> list[str]:
         return operator_lines(result)
     if "component" in result.details:
         return component_lines(result)
+    if "needs" in result.details:
+        return store_lines(result)
     if not event_of(result):
         return check_lines(result)
     from kubeproof.conformance.report.manifests import closing_lines, manifests_lines

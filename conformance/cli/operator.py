@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.options import cluster_option, engine_options, parse_pattern
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, words_of
@@ -23,13 +23,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from kubeproof.conformance.workers.cluster import Cluster
-
-
-def _pattern(_context: click.Context, _parameter: click.Parameter, text: str | None) -> re.Pattern[str] | None:
-    try:
-        return None if text is None else re.compile(text)
-    except re.error as error:
-        raise click.BadParameter(f"expected a regular expression: {error}") from None
 
 
 def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
@@ -45,7 +38,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
         metavar="S",
         help=f"A state has converged after S seconds without a write. Default: {PATIENCE_S:g}.",
     )
-    @click.option("--only", metavar="REGEX", callback=_pattern, help="Run only the tests whose names match.")
+    @click.option("--only", metavar="REGEX", callback=parse_pattern, help="Run only the tests whose names match.")
     @click.option("--replay", metavar="TEST", help="Run only the test of this name.")
     @click.option(
         "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."

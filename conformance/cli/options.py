@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 from collections.abc import Callable, Iterable
 from contextlib import ExitStack
@@ -118,6 +119,14 @@ def keep_runs_in(folder: Path | None) -> None:
         except OSError as error:
             raise InvalidInput("--out", None, f"cannot create {folder}: {error.strerror}") from error
         tempfile.tempdir = str(folder)
+
+
+def parse_pattern(_context: click.Context, _parameter: click.Parameter, text: str | None) -> re.Pattern[str] | None:
+    """Compile the regular expression of an option."""
+    try:
+        return None if text is None else re.compile(text)
+    except re.error as error:
+        raise click.BadParameter(f"expected a regular expression: {error}") from None
 
 
 def _joined(_context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:

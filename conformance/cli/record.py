@@ -2,11 +2,26 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import click
 
 from kubeproof.conformance.report.results import printable
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.record.etcd.endpoint import Security
+
 YEAR_S = 365 * 24 * 3600
+
+
+def make_security(cacert: str | None, cert: str | None, key: str | None, user: str | None) -> Security:
+    """Return the credentials for a store, and prompt for a missing password."""
+    from kubeproof.conformance.record.etcd.client import User
+    from kubeproof.conformance.record.etcd.endpoint import Security
+
+    if user and ":" not in user:
+        user += ":" + click.prompt("Password", hide_input=True, err=True)
+    return Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
 
 
 @click.group()
@@ -64,9 +79,7 @@ def record_etcd(
       kubeproof record etcd --out mine.ndjson --endpoint http://127.0.0.1:2379 --clients 4
       kubeproof record etcd --out case.ndjson --scenario two-changes-open-range
     """
-    from kubeproof.conformance.record.etcd.client import User
     from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record, record_running
-    from kubeproof.conformance.record.etcd.endpoint import Security
     from kubeproof.conformance.record.etcd.record import Plan
     from kubeproof.conformance.record.output import is_standard_output
 
@@ -75,9 +88,7 @@ def record_etcd(
         raise click.UsageError("--endpoint can be combined with --out, --clients, --operations, --seed and credentials only")
     if not endpoint and (cacert or cert or key or user):
         raise click.UsageError("--cacert, --cert, --key and --user need --endpoint")
-    if user and ":" not in user:
-        user += ":" + click.prompt("Password", hide_input=True, err=True)
-    security = Security(cacert, cert, key, User(*user.split(":", 1)) if user else None)
+    security = make_security(cacert, cert, key, user)
     try:
         done = record_running(endpoint, plan, out, security) if endpoint else record(binary, plan, format_, scenario, out)
     except CannotBeRecorded as problem:

@@ -17,6 +17,7 @@ from kubeproof.conformance.report.hazards import hazards_of, summary_of
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
 from kubeproof.conformance.report.results import in_time_order, label_of, title_of
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
+from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -220,8 +221,10 @@ def matrix(proofs: Iterable[Result]) -> Proofs:
 
 
 def text(result: Result) -> str:
-    """What the terminal shows as a text: how the output of a datadriven test differs, or the nodes for a pod."""
+    """What the terminal shows as a text: how the output of a datadriven test differs, the nodes for a pod, or a store's needs."""
     details = result.details
+    if "needs" in details:
+        return "\n".join(format_needs(result))
     return "\n".join(table(details)) if "refused" in details and "scores" in details else str(details.get("diff") or "")
 
 

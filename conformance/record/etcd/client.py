@@ -1,6 +1,6 @@
 """A client of etcd's gRPC API (api/etcdserverpb/rpc.proto), which kine and Xline have, too.
 
-`call` takes messages. `ask` and watch streams take the JSON of recorded answers (docs/recorded-answers.md).
+`call` and `send_message` take messages. `ask` and `send` take the JSON of recorded answers (docs/recorded-answers.md).
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ JSON = dict[str, Any]
 
 REQUEST_S = 10.0
 DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAVAILABLE, UNAUTHENTICATED = 4, 7, 14, 16
+OVERLOADED = "etcdserver: too many requests", "etcdserver: mvcc: database space exceeded"
 NO_AUTHENTICATION = "etcdserver: authentication is not enabled"
 OPTIONS = {
     "grpc.enable_retries": 0,  # a request that is recorded once must be sent once
@@ -97,6 +98,11 @@ class Failed(Exception):
     def __init__(self, code: int, message: str) -> None:
         super().__init__(message)
         self.code = code
+
+    @property
+    def is_transient(self) -> bool:
+        """Whether the network or the state of the server is the cause, and not the request."""
+        return self.code in (DEADLINE_EXCEEDED, UNAVAILABLE) or str(self) in OVERLOADED
 
 
 class Tls(NamedTuple):
@@ -201,7 +207,7 @@ class Stream:
 
     def __init__(self, channel: Any, metadata: tuple[tuple[str, str], ...]) -> None:
         self._requests: SimpleQueue[store.WatchRequest | None] = SimpleQueue()
-        self._responses: SimpleQueue[JSON | Failed] = SimpleQueue()
+        self._responses: SimpleQueue[store.WatchResponse | Failed] = SimpleQueue()
         method = channel.stream_stream("/etcdserverpb.Watch/Watch", encode_alternative, partial(decode, store.WatchResponse))
         self._call = method(iter(self._requests.get, None), metadata=metadata)
         self._reader = Thread(target=self._read, daemon=True)  # gRPC cannot wait for a response with a time limit
@@ -212,7 +218,16 @@ class Stream:
         [(name, fields)] = req.items()
         self._requests.put(watch_request_of(msgspec.convert({"req": fields} if name != "progress_request" else {}, _STEPS[name])))
 
+    def send_message(self, request: store.WatchRequest) -> None:
+        """Send a request."""
+        self._requests.put(request)
+
     def receive(self, limit_s: float) -> JSON | None:
+        """Return the result of `receive_message` as JSON."""
+        response = self.receive_message(limit_s)
+        return None if response is None else as_json(response)
+
+    def receive_message(self, limit_s: float) -> store.WatchResponse | None:
         """Wait for the next response; None if the time is up. Raises Failed if the stream has ended."""
         try:
             response = self._responses.get(timeout=limit_s)
@@ -231,7 +246,7 @@ class Stream:
     def _read(self) -> None:
         try:
             for response in self._call:
-                self._responses.put(as_json(response))
+                self._responses.put(response)
             self._responses.put(Failed(UNAVAILABLE, "the server has closed the stream"))
         except grpc.RpcError as error:
             self._responses.put(_failure(error))

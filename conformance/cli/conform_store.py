@@ -1,0 +1,69 @@
+"""`kubeproof conform store`: whether a running store gives Kubernetes what it needs."""
+
+from __future__ import annotations
+
+import re
+
+import click
+
+from kubeproof.conformance.cli.options import engine_options, parse_pattern
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.cli.record import make_security
+from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+
+
+@click.command("store")
+@click.option("--endpoint", metavar="URL", required=True, help="The store, such as http://127.0.0.1:2379.")
+@click.option("--cacert", metavar="FILE", help="The authority of the server's certificate.")
+@click.option("--cert", metavar="FILE", help="The client's certificate.")
+@click.option("--key", metavar="FILE", help="The key of that certificate.")
+@click.option("--user", metavar="NAME[:PASSWORD]", help="The user. Prompts for a missing password.")
+@click.option(
+    "--compact/--no-compact",
+    default=None,
+    help="Check compaction, which discards the history of the whole store, or omit it. With neither, its needs are `unknown`.",
+)
+@click.option("--only", metavar="REGEX", callback=parse_pattern, help="Check only the needs whose ids match.")
+@click.option(
+    "--timeout",
+    type=click.FloatRange(0.1, 3600),
+    default=12,
+    show_default=True,
+    metavar="S",
+    help="Wait S seconds for a response, an event or a notification.",
+)
+@engine_options
+def store(
+    endpoint: str,
+    cacert: str | None,
+    cert: str | None,
+    key: str | None,
+    user: str | None,
+    compact: bool | None,
+    only: re.Pattern[str] | None,
+    timeout: float,
+    report: Report,
+) -> int:
+    """Check whether a store with etcd's API gives Kubernetes what it needs.
+
+    Each need is checked on its own, with the requests of kube-apiserver. All keys are below /kubeproof/, and are deleted at the
+    end. Other clients may use the store meanwhile.
+
+    \b
+    Examples:
+      kubeproof conform store --endpoint http://127.0.0.1:2379 --compact
+      kubeproof conform store --endpoint https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key --no-compact
+    """
+    from kubeproof.conformance.conform.store.result import KIND, Options, check_store
+    from kubeproof.conformance.record.interruption import ended_by_signals
+
+    options = Options(make_security(cacert, cert, key, user), compact, only, timeout)
+
+    def check(url: str, limits: Limits) -> Result:
+        with ended_by_signals(), progress() as show:
+            return check_store(url, options, limits, show)
+
+    return report.judge(KIND, [endpoint], check, store_lines)

@@ -1,0 +1,1 @@
+"""`kubeproof conform store`: whether a store gives Kubernetes what it needs. `result.py` is the entry point."""

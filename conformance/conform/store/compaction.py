@@ -1,0 +1,141 @@
+"""Checks of compaction. They discard the history of all keys of the store, so they run only on request."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from kubeproof.conformance.conform.store.probe import (
+    CLIENTS,
+    COLLECTION,
+    COMPACTED,
+    Probe,
+    Undecided,
+    Violated,
+    expect,
+    run_clients,
+)
+from kubeproof.conformance.conform.store.watch import Compacted, open_watch
+from kubeproof.conformance.conform.store.writes import decode_conflict
+from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.impl.store import requests as etcd
+
+RETAINED = 1000
+"""kine never compacts its latest revisions (--compact-min-retain)."""
+COMPACTION_KEY = b"compact_rev_key"
+NOT_COMPACTED = f"the store accepts a compaction, but still has the history after {RETAINED:,} more writes"
+
+
+def check_compaction_key(probe: Probe) -> None:
+    """The transaction with which API servers agree on a compaction compares the version of a key, and returns it."""
+    probe.names.add("compactor")
+    key = probe.encode_key("compactor")
+    try:
+        first = probe.call(_make_claim(key, 0, b"1"))
+    except Failed as failure:
+        if failure.is_transient:
+            raise
+        _check_real_key(probe)
+        return
+    expect("success of the transaction that expects version 0 of an absent key", True, first.succeeded)
+    expect("success of the transaction that expects version 1", True, probe.call(_make_claim(key, 1, b"2")).succeeded)
+    stale = probe.call(_make_claim(key, 1, b"3"))
+    expect("success of the transaction that expects the stale version 1", False, stale.succeeded)
+    expect("values that the failed transaction has read", [b"2"], [entry.value for entry in decode_conflict(probe, stale)])
+    expect("version that the failed transaction has read", 2, stale.responses[0].kvs[0].version)
+
+
+def _check_real_key(probe: Probe) -> None:
+    """kine has versions only for the API servers' own key. No key has version -1, so this transaction writes nothing."""
+    response = probe.call(_make_claim(COMPACTION_KEY, -1, b"0"))
+    expect("success of the transaction that expects version -1 of compact_rev_key", False, response.succeeded)
+    decode_conflict(probe, response)
+
+
+def _make_claim(key: bytes, version: int, value: bytes) -> etcd.TxnRequest:
+    compare = etcd.Compare(target=etcd.CompareTarget.VERSION, key=key, version=version)
+    return etcd.TxnRequest((compare,), (etcd.PutRequest(key, value),), (etcd.RangeRequest(key),))
+
+
+def check_compacted_reads(probe: Probe) -> None:
+    """A compaction keeps the state from its revision on. An earlier read fails with etcd's error, or is still correct."""
+    past, revision = _write_history(probe)
+    is_compacted = _compact(probe, revision)
+    probe.expect_state("after a compaction")
+    try:
+        probe.expect_state(f"at revision {revision}, at which the store was compacted", revision=revision)
+    except Failed as failure:
+        if str(failure) == COMPACTED:
+            raise Violated(f"revision {revision} cannot be read after a compaction at {revision}, which must keep it") from None
+        raise
+    for name in (COLLECTION, "pods/updated", "pods/deleted"):
+        try:
+            probe.expect_state(f"at the compacted revision {past}", name, past)
+        except Failed as failure:
+            if str(failure) != COMPACTED:
+                raise
+    probe.put("pods/unchanged")
+    probe.put("pods/deleted")
+    probe.expect_state("after a compaction and further writes")
+    if not is_compacted:
+        raise Undecided(NOT_COMPACTED)
+
+
+def check_compacted_watch(probe: Probe) -> None:
+    """A watch from a compacted revision is canceled or complete. One that starts after the compaction is complete."""
+    past, revision = _write_history(probe)
+    is_compacted = _compact(probe, revision)
+    with open_watch(probe, start=revision + 1) as watch:
+        watch.expect_changes()
+    _expect_canceled_or_complete(probe, past, is_compacted)
+
+
+def check_compacted_deletion(probe: Probe) -> None:
+    """A watch that starts at the revision of a compaction does not skip a deletion at that revision (etcd#18089)."""
+    probe.put("pods/deleted")
+    revision = probe.delete("pods/deleted")
+    probe.put("pods/later")
+    _expect_canceled_or_complete(probe, revision, _compact(probe, revision))
+
+
+def _write_history(probe: Probe) -> tuple[int, int]:
+    """Return a revision whose state a compaction discards, and the revision to compact at."""
+    probe.put("pods/unchanged")
+    probe.put("pods/updated")
+    past = probe.put("pods/deleted")
+    probe.put("pods/updated")
+    probe.delete("pods/deleted")
+    revision = probe.put("pods/created")
+    probe.put("pods/updated")
+    return past, revision
+
+
+def _expect_canceled_or_complete(probe: Probe, start: int, is_compacted: bool) -> None:
+    with suppress(Compacted), open_watch(probe, start=start) as watch:
+        watch.expect_changes()
+        if not is_compacted:
+            raise Undecided(NOT_COMPACTED)
+
+
+def _compact(probe: Probe, revision: int) -> bool:
+    """Compact at a revision. Returns whether the store has discarded the revision before it."""
+    if _try_compaction(probe, revision):
+        return True
+
+    def write(client: int) -> None:
+        for _ in range(RETAINED // CLIENTS + 1):
+            probe.put(f"filler/{client}")
+
+    run_clients(write)
+    return _try_compaction(probe, revision)
+
+
+def _try_compaction(probe: Probe, revision: int) -> bool:
+    try:
+        # Kubernetes does not wait for the removal, but its effects are what is checked.
+        probe.call(etcd.CompactionRequest(revision, physical=True))
+        probe.read(revision=revision - 1)
+    except Failed as failure:
+        if str(failure) != COMPACTED:
+            raise
+        return True
+    return False

@@ -1,0 +1,118 @@
+"""Checks of concurrent clients."""
+
+from __future__ import annotations
+
+from functools import partial
+from io import BytesIO
+from threading import Barrier
+
+from kubeproof.conformance.conform.store.probe import (
+    CLIENTS,
+    Entry,
+    Probe,
+    Undecided,
+    Violated,
+    expect,
+    expect_same,
+    get_revision,
+    run_clients,
+)
+from kubeproof.conformance.conform.store.writes import decode_conflict
+from kubeproof.conformance.record.etcd.client import JSON, Failed
+from kubeproof.conformance.record.etcd.shared import KEYS, MEMBER, Requests
+from kubeproof.conformance.run.run import Event, Header, RunWriter
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.etcd.histories.exchanges import forget_versions
+from kubeproof.conformance.systems.etcd.histories.judge import judge
+from kubeproof.conformance.systems.etcd.histories.run import read_run
+from kubeproof.conformance.systems.etcd.histories.subjects import LINEARIZABLE
+from kubeproof.impl.store.requests import TxnResponse
+
+RACES = 15
+REQUESTS = 150
+"""Of each client."""
+
+
+def check_one_winner(probe: Probe) -> None:
+    """Of concurrent creations, or updates from one revision, exactly one succeeds. The other updates return its object."""
+    for number in range(RACES):
+        name = f"pods/{number}"
+        created = _race(probe, name, None)
+        _race(probe, name, created)
+
+
+def _race(probe: Probe, name: str, expected: int | None) -> int:
+    """Let all clients write a key concurrently. Returns the revision of the winner."""
+    responses = run_clients(partial(_compete, probe, name, expected, Barrier(CLIENTS)))
+    what = f"{CLIENTS} concurrent {'creations' if expected is None else 'updates'} of {name}"
+    winners = [Entry(name, value, get_revision(response)) for value, response in responses if response.succeeded]
+    expect(f"successes among {what}", 1, len(winners))
+    expect_same(f"read after {what}", winners, probe.read(name).entries)
+    for _, response in responses:
+        if expected is not None and not response.succeeded:
+            expect_same(f"object in the response to a loser of {what}", winners, decode_conflict(probe, response))
+    return winners[0].revision
+
+
+def _compete(probe: Probe, name: str, expected: int | None, start: Barrier, client: int) -> tuple[bytes, TxnResponse]:
+    value = f"client-{client}-after-{expected or 0}".encode()
+    start.wait()
+    return value, probe.try_put(name, value, expected)
+
+
+def check_linearizable(probe: Probe) -> None:
+    """The reads and writes of concurrent clients have one order, which agrees with their revisions and with real time."""
+    revision = probe.read().revision
+    try:
+        recording = read_run("the history", iter([_write_run(_record(probe), revision)]))
+        for operation in recording.operations:  # Kubernetes reads no versions of objects, and kine has none.
+            forget_versions((operation.answer.range,))
+        checked = judge(recording, probe.limits)
+    except InvalidInput as error:
+        raise Violated(str(error)) from None
+    for violation in checked.violations:
+        if violation.property == LINEARIZABLE:
+            raise Violated(violation.reason)
+    if checked.properties.get(LINEARIZABLE) is not Verdict.HOLDS:
+        raise Undecided(checked.not_judged.get(LINEARIZABLE) or checked.remark)
+
+
+def _record(probe: Probe) -> list[Event]:
+    """Return the requests and responses of concurrent clients, in real-time order."""
+    probe.names.update(map(str, range(KEYS)))
+    events: list[tuple[tuple[int, int], Event]] = []
+    omitted: set[tuple[int, int]] = set()
+
+    def send(client: int) -> None:
+        actor = f"client-{client}"
+        requests = Requests(probe.prefix, 0, client)
+        for number in range(REQUESTS):
+            probe.limits.check()
+            op, req = requests.next()
+            events.append(((client, number), Event(action="invoke", actor=actor, args={"member": MEMBER, "op": op, "req": req})))
+            line = probe.client.ask(op, req)
+            if "err" in line:
+                raise Failed(line["err"]["code"], line["err"]["msg"])
+            events.append(((client, number), Event(action="return", actor=actor, args={"resp": line["resp"]})))
+            requests.learn(op, req, line["resp"])
+            if _has_unused_header(line):
+                omitted.add((client, number))
+
+    run_clients(send)
+    return [event for exchange, event in events if exchange not in omitted]
+
+
+def _has_unused_header(line: JSON) -> bool:
+    """The checker orders operations by the revisions in their headers, but Kubernetes does not rely on these ones.
+
+    They are those of failed transactions and of reads at a past revision, which change nothing and have checks of their own.
+    """
+    return not line["resp"].get("succeeded") if line["op"] == "Txn" else "revision" in line["req"]
+
+
+def _write_run(events: list[Event], revision: int) -> bytes:
+    file = BytesIO()
+    writer = RunWriter(file, Header(system="etcd", source="kubeproof conform store", options={"revision": revision}))
+    for event in events:
+        writer.write(event)
+    return file.getvalue()

@@ -1,0 +1,92 @@
+"""Checks of the events of watches."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, expect, run_clients, show_value
+from kubeproof.conformance.conform.store.reads import NEIGHBOURS
+from kubeproof.conformance.conform.store.watch import Watch, open_watch
+
+BURST = 280
+"""Writes of each client. Together they exceed the batches in which etcd (1,000) and kine (500) read past events."""
+WRITES_PER_WATCH = 70
+
+
+def write_history(probe: Probe) -> None:
+    """Make each kind of change in the collection, and some outside of it."""
+    probe.put("pods/a")
+    probe.put("pods/a-1")
+    probe.put("pods/a")
+    for name in NEIGHBOURS:
+        probe.put(name)
+    probe.put("pods/a")
+    probe.delete("pods/a-1")
+    probe.delete("pods/a")
+    probe.put("pods/a")
+
+
+def check_watch_events(probe: Probe) -> None:
+    """A watch of a collection or a key delivers each of its changes once, in order, with its type, value and revision."""
+    with open_watch(probe) as of_collection, open_watch(probe, "pods/a") as of_key:
+        write_history(probe)
+        of_collection.expect_changes()
+        of_key.expect_changes()
+
+
+def check_watch_previous_values(probe: Probe) -> None:
+    """The event of an update or a deletion has the previous value, also if the watch starts in the past."""
+    with open_watch(probe) as live:
+        write_history(probe)
+        _expect_previous_values(probe, live)
+    with open_watch(probe, start=live.start) as resumed:
+        _expect_previous_values(probe, resumed)
+
+
+def _expect_previous_values(probe: Probe, watch: Watch) -> None:
+    watch.expect_changes()
+    for change, previous in zip(watch.changes, watch.previous_values, strict=True):
+        if change.type != ADDED:
+            [before] = probe.compute_state(change.name, change.revision - 1)
+            got = "none" if previous is None else show_value(previous)
+            expect(f"previous value in the event {change}", show_value(before.value), got)
+
+
+def check_watch_resumed(probe: Probe) -> None:
+    """A watch from a past revision delivers exactly the changes from that one on, and then the new ones."""
+    write_history(probe)
+    for change in probe.list_changes():
+        with open_watch(probe, start=change.revision + 1) as watch:
+            probe.put("pods/z")
+            watch.expect_changes()
+
+
+def check_watch_shared_stream(probe: Probe) -> None:
+    """Watches on one stream get their own events, also after one of them is canceled."""
+    with open_watch(probe) as canceled:
+        stream = canceled.stream
+        others = [stream.create(COLLECTION), stream.create("nodes/")]
+        probe.put("pods/a")
+        probe.put("nodes/a")
+        canceled.expect_changes()
+        stream.cancel(canceled)
+        others.append(stream.create("pods/b"))  # Its confirmation proves that the store has read the cancellation.
+        probe.put("pods/b")
+        probe.put("nodes/a")
+        for watch in others:
+            watch.expect_changes()
+
+
+def check_watch_under_load(probe: Probe) -> None:
+    """No event of concurrent writers is lost, whether a watch starts before them, among them, or far behind them."""
+    with open_watch(probe) as first:
+
+        def write(client: int) -> None:
+            for number in range(1, BURST + 1):
+                revision = probe.put(f"pods/{client}")
+                if client == 0 and number % WRITES_PER_WATCH == 0:
+                    watches.append(first.stream.create(start=revision))
+
+        watches = [first]
+        run_clients(write)
+        watches.append(first.stream.create(start=first.start))
+        for watch in watches:
+            watch.expect_changes()

@@ -1,0 +1,79 @@
+"""Checks of leases. Kubernetes only grants them: it neither renews nor revokes any (storage/etcd3/lease_manager.go)."""
+
+from __future__ import annotations
+
+import time
+
+from kubeproof.conformance.conform.store.probe import DELETED, Probe, Undecided, Violated, expect, expect_same, show_value
+from kubeproof.conformance.conform.store.watch import Watch, open_watch
+from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.impl.store.requests import LeaseGrantRequest
+
+SHORT_S = 2
+LONG_S = 600
+TOLERANCE_S = 0.5
+"""Stores may round the time of an expiry."""
+
+
+def check_lease_expiry(probe: Probe) -> None:
+    """All keys of a lease are deleted after its TTL and not before, with events that have their last values."""
+    names = ["pods/a", "pods/b"]
+    with open_watch(probe) as watch:
+        probe.put("pods/b")
+        started = time.monotonic()
+        lease, ttl_s = _grant(probe, SHORT_S)
+        for name in names:
+            _attach(probe, name, lease, started)
+        _wait_for_deletion(watch, names, ttl_s, enough=1)
+        elapsed_s = time.monotonic() - started
+        _wait_for_deletion(watch, names, ttl_s, enough=len(names))
+    if elapsed_s < SHORT_S - TOLERANCE_S:
+        raise Violated(f"a key with a lease of {SHORT_S} s was deleted after {elapsed_s:.1f} s")
+    for change, previous in zip(watch.changes, watch.previous_values, strict=True):
+        if change.type == DELETED:
+            for last in probe.compute_state(change.name):
+                expect(f"previous value in the event {change}", show_value(last.value), show_value(previous or b""))
+    expect_same("list after the lease has expired", [], probe.read().entries)
+
+
+def check_lease_replaced(probe: Probe) -> None:
+    """A key that is written again with a longer lease, or with none, outlives its first lease."""
+    with open_watch(probe) as watch:
+        longer, _ = _grant(probe, LONG_S)
+        started = time.monotonic()
+        lease, ttl_s = _grant(probe, SHORT_S)
+        for name in ("pods/renewed", "pods/permanent", "pods/expiring"):
+            _attach(probe, name, lease, started)
+        _attach(probe, "pods/renewed", longer, started)
+        _attach(probe, "pods/permanent", 0, started)
+        _wait_for_deletion(watch, ["pods/expiring"], ttl_s, enough=1)
+    for name in ("pods/renewed", "pods/permanent"):
+        probe.expect_state("after its former lease has expired", name)
+
+
+def _grant(probe: Probe, ttl_s: int) -> tuple[int, int]:
+    """Return the id and the TTL of a new lease. etcd raises a TTL below its minimum, which depends on the election timeout."""
+    response = probe.call(LeaseGrantRequest(ttl_s))
+    if not response.id:
+        raise Violated("a granted lease has the id 0, which stands for no lease")
+    return response.id, max(ttl_s, min(response.ttl, LONG_S))
+
+
+def _attach(probe: Probe, name: str, lease: int, started: float) -> None:
+    try:
+        probe.put(name, lease=lease)
+    except (Failed, Violated):
+        if time.monotonic() - started > SHORT_S - TOLERANCE_S:
+            raise Undecided(f"the store was too slow to write a few keys within a lease of {SHORT_S} s") from None
+        raise
+
+
+def _wait_for_deletion(watch: Watch, names: list[str], ttl_s: int, enough: int) -> None:
+    def list_remaining() -> list[str]:
+        deleted = {change.name for change in watch.changes if change.type == DELETED}
+        return [name for name in names if name not in deleted]
+
+    if not watch.stream.wait(lambda: len(names) - len(list_remaining()) >= enough, extra_s=ttl_s):
+        probe, name = watch.stream.probe, list_remaining()[0]
+        problem = "still exists" if probe.read(name).entries else "was deleted without an event"
+        raise Violated(f"{name} {problem}, {probe.timeout_s:g} s after the end of its lease of {ttl_s} s")

@@ -1,0 +1,223 @@
+"""Sends the requests of kube-apiserver under a prefix, and remembers the acknowledged writes.
+
+The requests have the form of etcd's client/v3/kubernetes/client.go, since stores such as kine accept no other. Of a response,
+only the fields that Kubernetes reads are kept.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from itertools import zip_longest
+from typing import Any, NamedTuple, TypeVar
+
+from kubeproof.conformance.record.etcd.client import Client
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.impl.store import requests as etcd
+from kubeproof.impl.store.records import KeyValue
+
+T = TypeVar("T")
+
+ADDED, MODIFIED, DELETED = "ADDED", "MODIFIED", "DELETED"
+COMPACTED = "etcdserver: mvcc: required revision has been compacted"
+FUTURE = "etcdserver: mvcc: required revision is a future revision"
+"""etcd's client recognises errors by their text (api/v3rpc/rpctypes/error.go)."""
+COLLECTION = "pods/"
+CLIENTS = 4
+SHOWN_BYTES = 24
+
+
+class Violated(Exception):
+    """The store has not done what is expected."""
+
+
+class Undecided(Exception):
+    """The check has not reached the situation that it is about."""
+
+
+class Ignored(Exception):
+    """The store lacks a feature, and Kubernetes works without it."""
+
+
+class Entry(NamedTuple):
+    """A stored object. The name is its key without the prefix, and the revision is its resourceVersion."""
+
+    name: str
+    value: bytes
+    revision: int
+
+    def __str__(self) -> str:
+        return f"{self.name}={show_value(self.value)} at revision {self.revision}"
+
+
+class Change(NamedTuple):
+    """A write, or its event. A deletion has no value."""
+
+    type: str
+    name: str
+    value: bytes
+    revision: int
+
+    def __str__(self) -> str:
+        value = "" if self.type == DELETED else f"={show_value(self.value)}"
+        return f"{self.type} {self.name}{value} at revision {self.revision}"
+
+
+class Page(NamedTuple):
+    """The response to a read. `total` also counts the keys beyond the limit."""
+
+    entries: list[Entry]
+    revision: int
+    total: int
+    has_more: bool
+
+
+class Probe:
+    """The keys of one check. Threads may share it, if each writes its own keys or uses `try_put`."""
+
+    def __init__(self, client: Client, prefix: str, timeout_s: float, limits: Limits) -> None:
+        self.client = client
+        self.prefix = prefix
+        self.timeout_s = timeout_s
+        self.limits = limits
+        self.names: set[str] = set()
+        """All names that may exist, also by a write that was not acknowledged."""
+        self._changes: list[Change] = []
+        self._revisions: dict[str, int] = {}
+
+    def call(self, request: Any) -> Any:
+        """Send a request, and return its response. Raises Failed."""
+        self.limits.check()
+        return self.client.call(request)
+
+    def encode_key(self, name: str) -> bytes:
+        """Return the key of a name."""
+        return (self.prefix + name).encode()
+
+    def encode_range(self, name: str) -> tuple[bytes, bytes]:
+        """Return `key` and `range_end` for a collection, whose name ends with a slash, or for a single key."""
+        key = self.encode_key(name)
+        return key, key[:-1] + b"0" if key.endswith(b"/") else b""
+
+    def decode_entry(self, pair: KeyValue) -> Entry:
+        """Return what Kubernetes reads of a pair."""
+        return Entry(pair.key.decode(errors="replace").removeprefix(self.prefix), pair.value, pair.mod_revision)
+
+    def read(self, name: str = COLLECTION, *, after: str = "", **options: Any) -> Page:
+        """Get a key, or list a collection from its start or after a name. The options are those of RangeRequest."""
+        key, end = self.encode_range(name)
+        if after:
+            key = self.encode_key(after) + b"\x00"
+        if not end:
+            options["limit"] = 1
+        response = self.call(etcd.RangeRequest(key, end, **options))
+        return Page([*map(self.decode_entry, response.kvs)], get_revision(response), response.count, response.more)
+
+    def try_put(self, name: str, value: bytes, expected: int | None, lease: int = 0) -> etcd.TxnResponse:
+        """Update a key if it has the expected revision, and read it otherwise. With None, create it and read nothing."""
+        self.names.add(name)
+        return self._send_if(expected, etcd.PutRequest(self.encode_key(name), value, lease))
+
+    def try_delete(self, name: str, expected: int) -> etcd.TxnResponse:
+        """Delete a key if it has the expected revision, and read it otherwise."""
+        return self._send_if(expected, etcd.DeleteRangeRequest(self.encode_key(name)))
+
+    def put(self, name: str, value: bytes | None = None, lease: int = 0) -> int:
+        """Create or update a key, by default with a new value. Returns the revision."""
+        if value is None:
+            value = f"v{len(self._changes) + 1}".encode()
+        expected = self._revisions.get(name)
+        response = self.try_put(name, value, expected, lease)
+        if not response.succeeded:
+            raise Violated(f"the write of {name} failed, although nothing else has changed that key")
+        revision = self._revisions[name] = get_revision(response)
+        self._changes.append(Change(ADDED if expected is None else MODIFIED, name, value, revision))
+        return revision
+
+    def delete(self, name: str) -> int:
+        """Delete a key that `put` has written. Returns the revision."""
+        response = self.try_delete(name, self._revisions.pop(name))
+        if not response.succeeded:
+            raise Violated(f"the deletion of {name} failed, although nothing else has changed that key")
+        revision = get_revision(response)
+        self._changes.append(Change(DELETED, name, b"", revision))
+        return revision
+
+    def list_changes(self, name: str = COLLECTION, start: int = 0) -> list[Change]:
+        """Return the acknowledged writes to a collection or a key from a revision on, in their order."""
+        changes = (change for change in self._changes if _contains(name, change.name) and change.revision >= start)
+        return sorted(changes, key=lambda change: change.revision)
+
+    def compute_state(self, name: str = COLLECTION, revision: int = 0) -> list[Entry]:
+        """Return what the acknowledged writes leave in a collection or a key at a revision; 0 is the latest."""
+        last = {change.name: change for change in self.list_changes(name) if not revision or change.revision <= revision}
+        return sorted(Entry(each.name, each.value, each.revision) for each in last.values() if each.type != DELETED)
+
+    def expect_state(self, when: str, name: str = COLLECTION, revision: int = 0) -> None:
+        """Read a collection or a key, and compare it with the acknowledged writes."""
+        expect_same(f"read of {name} {when}", self.compute_state(name, revision), self.read(name, revision=revision).entries)
+
+    def read_pages(self, limit: int, revision: int = 0) -> Iterator[Page]:
+        """List the collection in pages, all at the revision of the first one."""
+        after = ""
+        for _ in range(len(self.names) + 1):
+            page = self.read(after=after, limit=limit, revision=revision)
+            yield page
+            if not (page.has_more and page.entries):
+                return
+            after = page.entries[-1].name
+            revision = revision or page.revision
+        raise Violated(f"the pages of {len(self.names)} keys do not end: the page after {after} announces more")
+
+    def clean_up(self) -> None:
+        """Delete the keys one by one, since kine deletes no ranges. Raises Failed or Violated."""
+        for name in sorted(self.names):
+            for pair in self.client.call(etcd.RangeRequest(self.encode_key(name))).kvs:
+                delete = etcd.DeleteRangeRequest(self.encode_key(name))
+                self.client.call(_make_transaction(delete, pair.mod_revision))
+        if left := self.client.call(etcd.RangeRequest(*self.encode_range(""), limit=1)).kvs:
+            raise Violated(f"{self.decode_entry(left[0]).name} still exists")
+
+    def _send_if(self, expected: int | None, write: etcd.PutRequest | etcd.DeleteRangeRequest) -> etcd.TxnResponse:
+        response: etcd.TxnResponse = self.call(_make_transaction(write, expected))
+        return response
+
+
+def _make_transaction(write: etcd.PutRequest | etcd.DeleteRangeRequest, expected: int | None) -> etcd.TxnRequest:
+    compare = etcd.Compare(target=etcd.CompareTarget.MOD, key=write.key, mod_revision=expected or 0)
+    return etcd.TxnRequest((compare,), (write,), () if expected is None else (etcd.RangeRequest(write.key),))
+
+
+def _contains(collection_or_name: str, name: str) -> bool:
+    return name.startswith(collection_or_name) if collection_or_name.endswith("/") else name == collection_or_name
+
+
+def get_revision(response: Any) -> int:
+    """Return the revision in the header of a response."""
+    if response.header is None or response.header.revision < 1:
+        raise Violated(f"a {type(response).__name__} has no revision in its header")
+    return int(response.header.revision)
+
+
+def run_clients(client: Callable[[int], T]) -> list[T]:
+    """Call a function concurrently with the number of each client, and return the results."""
+    with ThreadPoolExecutor(CLIENTS) as threads:
+        return [*threads.map(client, range(CLIENTS))]
+
+
+def show_value(value: bytes) -> str:
+    """Return a value for a message."""
+    shown = repr(value[:SHOWN_BYTES])[1:]
+    return shown if len(value) <= SHOWN_BYTES else f"{shown}... ({len(value):,} bytes)"
+
+
+def expect(what: str, expected: object, got: object) -> None:
+    """Raise Violated unless two values are equal."""
+    if expected != got:
+        raise Violated(f"{what}: expected {expected}, got {got}")
+
+
+def expect_same(what: str, expected: Sequence[object], got: Sequence[object]) -> None:
+    """Raise Violated at the first difference of two sequences."""
+    for one, other in zip_longest(expected, got, fillvalue="nothing"):
+        expect(what, one, other)

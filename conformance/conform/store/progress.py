@@ -1,0 +1,101 @@
+"""Checks of progress notifications, from which the watch cache learns that it is up to date."""
+
+from __future__ import annotations
+
+import re
+import time
+from statistics import median
+
+from kubeproof.conformance.conform.store.probe import Ignored, Probe, Undecided, Violated, run_clients
+from kubeproof.conformance.conform.store.watch import Watch, open_watch
+from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.impl.etcd.requests import StatusRequest
+
+BLOCK_S = 3.0
+"""The time for which a read waits for the watch cache (storage/cacher/watch_cache.go: blockTimeout)."""
+WRITES = 40
+"""Of each client."""
+
+
+def is_progress_requested(version: str) -> bool:
+    """Whether Kubernetes requests progress of a store with this version (storage/feature/feature_support_checker.go)."""
+    found = re.fullmatch(r"v?(\d+)\.(\d+)\.(\d+)(-[\w.-]+)?(\+[\w.-]+)?", version.strip())
+    if found is None:
+        return False
+    is_release = found[4] is None
+    number = int(found[1]), int(found[2]), int(found[3]), is_release
+    return (3, 4, 31, True) <= number < (3, 5, 0, True) or number >= (3, 5, 13, True)
+
+
+def check_progress_requested(probe: Probe) -> None:
+    """On request, all watches of a stream soon learn the latest revision, also if no key of theirs has changed."""
+    _require_requests(probe)
+    delays_s = []
+    with open_watch(probe) as pods:
+        idle = pods.stream.create("empty/")
+        for name in ("pods/a", "nodes/a", "nodes/a"):
+            revision = probe.put(name)
+            started = time.monotonic()
+            for watch in (pods, idle):
+                if not _wait_for_revision(watch, revision):
+                    raise Violated(f"{watch} got no notification of revision {revision} within {probe.timeout_s:g} s of requests")
+            delays_s.append(time.monotonic() - started)
+    # Periodic notifications must not pass for responses. The median allows for one of them by chance, and for one stall.
+    if (delay_s := median(delays_s)) > BLOCK_S:
+        raise Violated(f"requested progress notifications take {delay_s:.1f} s, but Kubernetes waits only {BLOCK_S:g} s")
+
+
+def check_progress_in_order(probe: Probe) -> None:
+    """A requested notification is never ahead of events: neither during writes, nor while a watch catches up."""
+    _require_requests(probe)
+    with open_watch(probe) as live:
+
+        def write(client: int) -> None:
+            for _ in range(WRITES):
+                probe.put(f"pods/{client}")
+                live.stream.request_progress()
+
+        run_clients(write)
+        _expect_order(probe, live)
+    with open_watch(probe, start=live.start) as resumed:
+        resumed.stream.request_progress()
+        _expect_order(probe, resumed)
+
+
+def check_progress_periodic(probe: Probe) -> None:
+    """An idle watch is notified without a request, and not ahead of events."""
+    with open_watch(probe) as watch:
+        probe.put("pods/a")
+        probe.put("nodes/a")
+        is_notified = watch.stream.wait(lambda: watch.progress > 0)
+        probe.put("pods/a")
+        watch.expect_changes()
+        watch.expect_progress_in_order()
+    if not is_notified:
+        raise Ignored(
+            f"none within {probe.timeout_s:g} s; etcd sends one in 10 minutes, see its --watch-progress-notify-interval"
+        )
+
+
+def _require_requests(probe: Probe) -> None:
+    try:
+        version = probe.call(StatusRequest()).version
+    except Failed as failure:
+        if failure.is_transient:
+            raise
+        raise Ignored(f"Kubernetes requests no progress, and lists from the store, since Status fails: {failure}") from None
+    if not is_progress_requested(version):
+        raise Ignored(f"Kubernetes requests no progress of version {version!r}, and lists from the store instead of its cache")
+
+
+def _wait_for_revision(watch: Watch, revision: int) -> bool:
+    return watch.stream.wait(lambda: watch.progress >= revision, requests_progress=True)
+
+
+def _expect_order(probe: Probe, watch: Watch) -> None:
+    is_notified = _wait_for_revision(watch, probe.put("nodes/a"))
+    probe.put("pods/last")  # A notification may also be ahead of the store itself.
+    watch.expect_changes()
+    watch.expect_progress_in_order()
+    if not (is_notified or watch.progress):
+        raise Undecided(f"{watch} got no progress notification")

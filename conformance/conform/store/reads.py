@@ -1,0 +1,101 @@
+"""Checks of gets and lists."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Violated, expect, expect_same
+from kubeproof.conformance.record.etcd.client import Failed
+
+NEIGHBOURS = ("pods", "pods-x/a", "pods.x/a", "pods0", "podsx/a", "podr/a")
+"""Keys just outside of the collection."""
+UNUSUAL_NAMES = ("a", "A", "a ", "a b", "a#", "a-b", "a.b", "a:b", "a_b", "aXb", "a\\b", "a'b", "ab", "e", "é", "n" * 253)
+"""Names of RBAC objects may contain all characters but / and % (apimachinery: api/validation/path)."""
+FAR_AHEAD = 10**12
+
+
+def check_list(probe: Probe) -> None:
+    """A list has the latest version of each existing key with the prefix, in the order of the keys."""
+    probe.expect_state("before any write")
+    for name in ("pods/two/b", "pods/one/b", "pods/one/a", "pods/one-x/a", "pods/two/a", "pods/one/b", *NEIGHBOURS):
+        probe.put(name)
+    probe.delete("pods/two/a")
+    for collection in (COLLECTION, "pods/one/", "pods/two/"):
+        probe.expect_state("among similar keys", collection)
+    probe.expect_state("(absent, but other keys start with it)", "pods/one")
+
+
+def check_key_names(probe: Probe) -> None:
+    """Keys are compared and ordered as bytes: case, accents and the wildcards of SQL mean nothing."""
+    for name in UNUSUAL_NAMES:
+        probe.put(COLLECTION + name)
+    for name in UNUSUAL_NAMES:
+        probe.expect_state("among similar names", COLLECTION + name)
+    listed = [entry for page in probe.read_pages(limit=1) for entry in page.entries]
+    expect_same("pages of one key each", probe.compute_state(), listed)
+
+
+def check_pages(probe: Probe) -> None:
+    """The pages of a list contain the state at the revision of the first one, whatever is written between them."""
+    _fill(probe)
+    expected = probe.compute_state()
+    pages = probe.read_pages(limit=2)
+    first = next(pages)
+    _change(probe)
+    listed = [entry for page in (first, *pages) for entry in page.entries]
+    expect_same(f"pages at revision {first.revision}, with writes after the first page", expected, listed)
+
+
+def check_counts(probe: Probe) -> None:
+    """The count of a page is the number of keys from its start to the end of the range, at its revision."""
+    past = _fill(probe)
+    _change(probe)
+    for revision in (0, past):
+        names = [entry.name for entry in probe.compute_state(revision=revision)]
+        for skipped, after in enumerate(("", *names)):
+            for limit in (0, 1, 2):
+                what = f"count of a list after {after or 'no key'} with limit {limit} at revision {revision or 'latest'}"
+                expect(what, len(names) - skipped, probe.read(after=after, limit=limit, revision=revision).total)
+    expect("count of a list with count_only", len(probe.compute_state()), probe.read(count_only=True).total)
+
+
+def check_keys_only(probe: Probe) -> None:
+    """A list of keys has each existing key."""
+    _fill(probe)
+    _change(probe)
+    listed = [entry.name for entry in probe.read(keys_only=True).entries]
+    expect_same("list with keys_only", [entry.name for entry in probe.compute_state()], listed)
+
+
+def check_past_reads(probe: Probe) -> None:
+    """A get or a list at a past revision returns the state of that revision."""
+    _fill(probe)
+    _change(probe)
+    for change in probe.list_changes():
+        for name in (COLLECTION, "pods/d", "pods/e"):
+            probe.expect_state(f"at the past revision {change.revision}", name, change.revision)
+
+
+def check_future_reads(probe: Probe) -> None:
+    """A read at a revision that the store has not reached fails with etcd's error."""
+    future = probe.put("pods/a") + FAR_AHEAD
+    for name in (COLLECTION, "pods/a", "empty/"):
+        try:
+            probe.read(name, revision=future)
+        except Failed as failure:
+            if str(failure) != FUTURE:
+                raise
+        else:
+            raise Violated(f"read of {name} at the future revision {future}: expected an error, got a response")
+
+
+def _fill(probe: Probe) -> int:
+    """Write a collection in which one name starts with another one. Returns the last revision."""
+    probe.put("podsx/a")
+    return max(probe.put(COLLECTION + name) for name in ("g", "a", "b", "b-1", "c", "d", "e", "a"))
+
+
+def _change(probe: Probe) -> None:
+    """Update, delete and create keys beyond the first page, so that their number changes, too."""
+    probe.put("pods/d")
+    probe.delete("pods/e")
+    probe.put("pods/f")
+    probe.put("pods/h")

@@ -1,0 +1,149 @@
+"""Watches as kube-apiserver creates and reads them (storage/etcd3/watcher.go and event.go)."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from kubeproof.conformance.conform.store.probe import (
+    ADDED,
+    COLLECTION,
+    COMPACTED,
+    DELETED,
+    MODIFIED,
+    Change,
+    Probe,
+    Undecided,
+    Violated,
+    expect_same,
+)
+from kubeproof.conformance.record.etcd.client import Stream
+from kubeproof.impl.store import requests as etcd
+from kubeproof.impl.store.records import Event, EventType
+
+POLL_S = 0.1
+"""The watch cache requests progress this often while a read waits (storage/cacher/progress/watch_progress.go)."""
+
+
+class Compacted(Undecided):
+    """The store has canceled a watch because of a compaction."""
+
+
+class WatchStream:
+    """Passes the responses of a stream to its watches, as etcd's client does."""
+
+    def __init__(self, probe: Probe, stream: Stream) -> None:
+        self.probe = probe
+        self._stream = stream
+        self._watches: dict[int, Watch] = {}
+        self._creating: Watch | None = None
+
+    def create(self, name: str = COLLECTION, start: int = 0) -> Watch:
+        """Watch a collection or a key from a revision on; by default after that of a list, as an informer does."""
+        watch = self._creating = Watch(self, name, start or self.probe.read(name).revision + 1)
+        key, end = self.probe.encode_range(name)
+        self._stream.send_message(etcd.WatchCreateRequest(key, end, watch.start, progress_notify=True, prev_kv=True))
+        if not self.wait(lambda: self._creating is None):
+            raise Violated(f"{watch} was not confirmed within {self.probe.timeout_s:g} s")
+        return watch
+
+    def cancel(self, watch: Watch) -> None:
+        """End a watch."""
+        del self._watches[watch.id]
+        self._stream.send_message(etcd.WatchCancelRequest(watch.id))
+
+    def request_progress(self) -> None:
+        """Request a progress notification for all watches."""
+        self._stream.send_message(etcd.WatchProgressRequest())
+
+    def wait(self, is_done: Callable[[], bool], *, extra_s: float = 0, requests_progress: bool = False) -> bool:
+        """Receive responses until a condition is true. Returns False after the timeout."""
+        deadline = time.monotonic() + self.probe.timeout_s + extra_s
+        next_request = 0.0
+        while not is_done():
+            now = time.monotonic()
+            if now > deadline:
+                self.probe.read("health")  # The watch is not to blame if the whole store is unreachable.
+                return False
+            self.probe.limits.check()
+            if requests_progress and now >= next_request:
+                self.request_progress()
+                next_request = now + POLL_S
+            if (response := self._stream.receive_message(POLL_S)) is not None:
+                self._dispatch(response)
+        return True
+
+    def _dispatch(self, response: etcd.WatchResponse) -> None:
+        if response.created and self._creating is not None:
+            self._creating.id = response.watch_id
+            self._watches[response.watch_id] = self._creating
+            self._creating = None
+        for watch in self._watches.values():
+            if response.watch_id in (watch.id, etcd.INVALID_WATCH_ID):
+                watch.take(response)
+
+
+class Watch:
+    """What one watch has delivered."""
+
+    def __init__(self, stream: WatchStream, name: str, start: int) -> None:
+        self.stream = stream
+        self.name = name
+        self.start = start
+        self.id = etcd.INVALID_WATCH_ID
+        self.changes: list[Change] = []
+        self.previous_values: list[bytes | None] = []
+        """One for each change."""
+        self.progress = 0
+        """The highest revision of a progress notification."""
+        self.overtaken: list[tuple[Change, int]] = []
+        """The changes that came after a notification which covers them, each with its revision."""
+
+    def __str__(self) -> str:
+        return f"the watch of {self.name} from revision {self.start}"
+
+    def take(self, response: etcd.WatchResponse) -> None:
+        """Take a response. Raises Compacted or Violated if it cancels the watch."""
+        if response.compact_revision or response.cancel_reason == COMPACTED:
+            raise Compacted(f"{self} was canceled, since the store was compacted meanwhile")
+        if response.canceled:
+            raise Violated(f"{self} was canceled without compact_revision: {response.cancel_reason or 'no reason'}")
+        if not (response.events or response.created) and response.header:
+            self.progress = max(self.progress, response.header.revision)
+        for event in response.events:
+            change = self._decode(event)
+            self.changes.append(change)
+            self.previous_values.append(None if event.prev_kv is None else event.prev_kv.value)
+            if change.revision <= self.progress:
+                self.overtaken.append((change, self.progress))
+
+    def expect_changes(self) -> None:
+        """Wait for the events of all acknowledged writes, and compare them."""
+        probe = self.stream.probe
+        expected = probe.list_changes(self.name, self.start)
+        has_arrived = self.stream.wait(lambda: self._has_reached(expected[-1].revision))
+        expect_same(
+            f"event of {self}" if has_arrived else f"event of {self} within {probe.timeout_s:g} s", expected, self.changes
+        )
+
+    def expect_progress_in_order(self) -> None:
+        """Raise Violated if a progress notification was ahead of an event."""
+        for change, progress in self.overtaken:
+            raise Violated(f"{self} notified progress to revision {progress}, and then delivered {change}")
+
+    def _has_reached(self, revision: int) -> bool:
+        return bool(self.changes) and self.changes[-1].revision >= revision
+
+    def _decode(self, event: Event) -> Change:
+        name, value, revision = self.stream.probe.decode_entry(event.kv)
+        if event.type == EventType.DELETE:
+            return Change(DELETED, name, b"", revision)
+        return Change(ADDED if event.kv.create_revision == revision else MODIFIED, name, value, revision)
+
+
+@contextmanager
+def open_watch(probe: Probe, name: str = COLLECTION, start: int = 0) -> Iterator[Watch]:
+    """Create a watch on a new stream."""
+    with probe.client.watch() as stream:
+        yield WatchStream(probe, stream).create(name, start)

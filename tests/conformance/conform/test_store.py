@@ -1,0 +1,206 @@
+"""`kubeproof conform store` passes the reference store, and each row finds a fault that is planted in a proxy."""
+
+from __future__ import annotations
+
+import json
+import re
+import socket
+import subprocess
+import time
+from contextlib import contextmanager
+from datetime import UTC, datetime
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.conform_store import store
+from kubeproof.conformance.conform.store import compaction, concurrency, events, progress, result
+from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
+from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
+from kubeproof.conformance.record.etcd.endpoint import Security
+from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.serve.credentials import certificate
+from kubeproof.impl.etcd.requests import StatusRequest
+from kubeproof.impl.store import requests as etcd
+from tests.conformance.conform.store_faults import FAULTS, CountOfPage, Minimal, ProgressAhead, Proxy
+from tests.conformance.serve.server import PROGRAM
+from tests.conformance.serve.test_etcd_tls import client_certificate
+
+EVERYTHING = etcd.RangeRequest(b"\x00", b"\x00")
+
+
+@contextmanager
+def serving(*options):
+    with subprocess.Popen([PROGRAM, "serve", "--etcd", "--port", "0", *options], stdout=subprocess.PIPE, text=True) as server:
+        try:
+            yield server.stdout.readline().split()[0]
+        finally:
+            server.terminate()
+
+
+@pytest.fixture(scope="module")
+def url():
+    with serving() as url:
+        yield url
+
+
+@pytest.fixture
+def client(url):
+    with Client(url.removeprefix("http://")) as client:
+        yield client
+
+
+@pytest.fixture
+def check(url, monkeypatch):
+    """Check some rows through a proxy, with less load than a real store gets."""
+    monkeypatch.setattr(events, "BURST", 12)
+    monkeypatch.setattr(events, "WRITES_PER_WATCH", 5)
+    monkeypatch.setattr(progress, "WRITES", 5)
+    monkeypatch.setattr(concurrency, "REQUESTS", 40)
+    monkeypatch.setattr(concurrency, "RACES", 3)
+    monkeypatch.setattr(compaction, "RETAINED", 4)
+
+    def check(proxy, only=".*", compact=True, limits=None):
+        monkeypatch.setattr(result, "connect", lambda *_: proxy(url.removeprefix("http://"), 30))
+        options = result.Options(compact=compact, only=re.compile(f"^({only})$"), timeout_s=proxy.timeout_s)
+        return result.check_store(url, options, limits or Limits())
+
+    return check
+
+
+def test_the_reference_holds_among_other_writers_and_keeps_their_keys(check, client):
+    class Shared(Proxy):
+        def txn(self, request):
+            self.forward(etcd.PutRequest(b"/registry/other", b"kept"))
+            return self.forward(request)
+
+    checked = check(Shared)
+    assert {row["id"]: row["verdict"] for row in checked.details["needs"]} == {
+        need.id: "holds" for need in (*NEEDS, *COMPACTION_NEEDS, *EXTRAS)
+    }, checked.details["needs"]
+    assert checked.verdict == "holds"
+    assert [(kv.key, kv.value) for kv in client.call(EVERYTHING).kvs] == [(b"/registry/other", b"kept")]
+
+
+def test_each_need_has_a_planted_fault():
+    assert {fault.row for fault in FAULTS} == {need.id for need in (*NEEDS, *COMPACTION_NEEDS)}
+
+
+@pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.__name__)
+def test_a_planted_fault_is_found(check, fault):
+    checked = check(fault, fault.row)
+    assert (checked.verdict, checked.property) == ("violated", fault.row), checked.message
+    assert fault.message in checked.message
+    assert "keys may be left" not in checked.message
+
+
+def test_progress_that_comes_too_late_for_the_cache_is_found(check, monkeypatch):
+    class Slow(Proxy):
+        def watch_response(self, response):
+            time.sleep(0.02)
+            return response
+
+    monkeypatch.setattr(progress, "BLOCK_S", 0.01)
+    assert "but Kubernetes waits only 0.01 s" in check(Slow, "progress_requested").message
+
+
+def test_differences_that_kubernetes_ignores_do_not_fail(check):
+    checked = check(Minimal, "|".join(["linearizable", "compaction_key", *(need.id for need in EXTRAS)]))
+    assert checked.verdict == "holds", checked.message
+    assert checked.details["properties"] == {"linearizable": "holds", "compaction_key": "holds"}
+    assert [each["id"] for each in checked.details["differences"]] == [need.id for need in EXTRAS]
+
+
+def test_a_violation_or_a_timeout_hides_no_other_row(check):
+    class Broken(CountOfPage):
+        def txn(self, request):
+            if b"/create/" in request.compare[0].key:
+                raise Failed(DEADLINE_EXCEEDED, "Deadline Exceeded")
+            return self.forward(request)
+
+    checked = check(Broken, "create|counts|past_reads")
+    assert checked.details["properties"] == {"create": "unknown", "counts": "violated", "past_reads": "holds"}
+    assert (checked.verdict, checked.property) == ("violated", "counts")
+    text = "\n".join(store_lines(checked))
+    assert "VIOLATED  counts      lists end early" in text
+    assert "Kubernetes relies on it in etcd3/store.go" in text
+
+
+@pytest.mark.parametrize(("compact", "verdict"), [(None, "unknown"), (False, "holds")])
+def test_nothing_is_compacted_without_a_request(check, client, compact, verdict):
+    before = client.call(EVERYTHING).header.revision
+    checked = check(Proxy, "create|compact.*", compact)
+    assert checked.verdict == verdict
+    assert ("add --compact" in checked.message) == (compact is None)
+    assert [name for name, each in checked.details["properties"].items() if each == "holds"] == ["create"]
+    client.call(EVERYTHING._replace(revision=before))
+
+
+def test_a_store_that_never_compacts_is_unknown(check):
+    class Keeping(Proxy):
+        def other(self, request):
+            return etcd.CompactionResponse() if isinstance(request, etcd.CompactionRequest) else self.forward(request)
+
+    assert set(check(Keeping, "compacted_.*").details["properties"].values()) == {"unknown"}
+
+
+def test_progress_is_not_needed_of_a_version_that_gets_no_requests(check):
+    class Old(ProgressAhead):
+        def other(self, request):
+            return self.forward(request)._replace(version="3.5.12") if request == StatusRequest() else self.forward(request)
+
+    checked = check(Old, "create|progress_in_order")
+    assert (checked.verdict, checked.details["properties"]) == ("holds", {"create": "holds"})
+    assert "3.5.12" in checked.details["not_judged"]["progress_in_order"]
+
+
+def test_the_versions_of_which_kubernetes_requests_progress():
+    versions = "3.4.30", "3.4.31", "3.5.0", "3.5.12", "3.5.13-rc.0", "3.5.13", "v3.6.0-alpha.0", "3.7", "dev"
+    assert [*filter(progress.is_progress_requested, versions)] == ["3.4.31", "3.5.13", "v3.6.0-alpha.0"]
+
+
+def test_a_time_limit_is_unknown(check):
+    checked = check(Proxy, limits=Limits(0))
+    assert checked.verdict == "unknown"
+    assert set(checked.details["properties"].values()) == {"unknown"}
+
+
+def test_a_user_who_may_not_write_is_invalid(check):
+    class ReadOnly(Proxy):
+        def txn(self, _request):
+            raise Failed(PERMISSION_DENIED, "etcdserver: permission denied")
+
+    checked = check(ReadOnly)
+    assert checked.verdict == "invalid"
+    assert "may read and write the prefix /kubeproof/" in checked.message
+
+
+def test_a_wrong_endpoint_is_invalid():
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        for url, message in (
+            (f"http://{address}", "expected a store with etcd's gRPC API"),
+            (f"ftp://{address}", "expected a URL such as"),
+            (f"http://root:secret@{address}", "without a user"),
+        ):
+            checked = result.check_store(url, result.Options(Security()), Limits())
+            assert checked.verdict == "invalid"
+            assert message in checked.message
+            assert "secret" not in json.dumps(checked.as_json())
+
+
+def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name, made in (("server", certificate("127.0.0.1", datetime.now(UTC))), ("client", client_certificate())):
+        (tmp_path / f"{name}.crt").write_bytes(made.certificate)
+        (tmp_path / f"{name}.key").write_bytes(made.key)
+    with serving("--cert-file", "server.crt", "--key-file", "server.key", "--trusted-ca-file", "client.crt") as url:
+        options = f"--endpoint {url} --cacert server.crt --only ^update --json --junit junit.xml"
+        accepted = CliRunner().invoke(store, f"{options} --cert client.crt --key client.key", standalone_mode=False)
+        assert "update_conflict" in (tmp_path / "junit.xml").read_text()
+        rejected = CliRunner().invoke(store, options, standalone_mode=False)
+    assert (accepted.return_value, rejected.return_value) == (0, 3)
+    printed = json.loads(accepted.stdout)
+    assert (printed["kind"], printed["properties"]) == ("conform", {"update": "holds", "update_conflict": "holds"})
