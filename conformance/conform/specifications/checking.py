@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.specifications.cluster import CLUSTER
 from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle
 from kubeproof.conformance.conform.specifications.views import Views
 from kubeproof.conformance.conform.specifications.workloads import WORKLOADS
-from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
+from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleViolation
 from kubeproof.conformance.refinement.judge import Judge, NotAllowed, World
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
@@ -30,7 +30,7 @@ class Refinement(NamedTuple):
     """
 
     checked: frozenset[str]
-    violated: Mapping[str, tuple[int, str]]
+    violated: Mapping[str, RuleViolation]
     unchecked: Mapping[str, str]
 
 
@@ -41,7 +41,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     actors = [_identify_actor(write, accounts) for write in writes]
     views = Views(setup, writes, actors)
     checked: set[str] = set()
-    violated: dict[str, tuple[int, str]] = {}
+    violated: dict[str, RuleViolation] = {}
     unchecked: dict[str, str] = {}
     for oracle in ORACLES:
         if accounts.isdisjoint(oracle.controllers):
@@ -55,7 +55,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
             if decision.caveat:
                 unchecked.setdefault(oracle.name, f"{deed}, which the specification cannot decide: {decision.caveat}")
             else:
-                violated[oracle.name] = writes[index].step, f"{deed}, but {decision.rejection}"
+                violated[oracle.name] = RuleViolation(writes[index].step, f"{deed}, but {decision.rejection}")
                 break
     return Refinement(frozenset(checked | violated.keys()), violated, unchecked)
 

@@ -228,7 +228,7 @@ def test_a_planted_write_is_rejected_by_its_guard(plant, specification, guard):
     plant(record)
     violated = record.check().violated
     assert violated.keys() == {specification}
-    step, sentence = violated[specification]
+    step, sentence, _ = violated[specification]
     assert step == 99
     assert guard in sentence
     assert sentence.startswith(record.writes[-1].controller)
