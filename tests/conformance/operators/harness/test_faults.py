@@ -115,6 +115,14 @@ def test_a_paused_leader_deletes_the_successor_of_its_object() -> None:
     assert late == [(3, 1, "a-1"), (3, 1, "a-2")]
 
 
+@pytest.mark.parametrize("lagging", ["", WIDGETS])
+def test_a_former_leader_with_a_lagging_watch_deletes_what_its_successor_has_created(lagging: str) -> None:
+    record = run(operator("elect", "sweeps"), Fault("freeze", 1, resource=lagging), judge=Counts([2]))
+    assert (record.ending.reason, record.reached) == ("completed", (0,))
+    assert written(record)[:2] == [(2, "create", "a-1"), (2, "create", "a-2")]
+    assert ((1, "delete", "a-1") in written(record)) == bool(lagging)
+
+
 def _free_low_port() -> int:
     for port in range(21000, 22000):
         try:
