@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.specifications.cluster import CLUSTER
@@ -16,10 +16,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
-from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER, find_flag_names
+from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 
 ORACLES = (*WORKLOADS, *CLUSTER)
-UNKNOWN = "an unknown controller"
 
 
 class Refinement(NamedTuple):
@@ -38,8 +37,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     """Check the writes of the component that `replaces` some controllers or the scheduler, from the objects of the setup on."""
     accounts = {ACCOUNTS[flag_name] for name in replaces for flag_name in find_flag_names(name)}
     accounts |= {SCHEDULER}.intersection(replaces)
-    actors = [_identify_actor(write, accounts) for write in writes]
-    views = Views(setup, writes, actors)
+    views = Views(setup, writes)
     checked: set[str] = set()
     violated: dict[str, RuleViolation] = {}
     unchecked: dict[str, str] = {}
@@ -60,15 +58,6 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     return Refinement(frozenset(checked | violated.keys()), violated, unchecked)
 
 
-def _identify_actor(write: RecordedWrite, accounts: Collection[str]) -> str:
-    """Return the replaced controller that has sent a write, or "" for all others. A fork may send user agents of its own."""
-    if not write.replica:
-        return ""
-    if len(accounts) == 1:
-        return next(iter(accounts))
-    return write.controller if write.controller.endswith("-controller") or write.controller in accounts else UNKNOWN
-
-
 class _Decision(NamedTuple):
     """Why a specification rejects a write, or "" if an action explains it."""
 
@@ -85,9 +74,12 @@ class _Checker:
         self._judge = Judge(oracle.abstraction.specification, World({}, {}, {}))
 
     def decide_all(self) -> Iterator[tuple[int, _Decision]]:
-        """Yield the index and the decision for each write of the oracle's controllers that is no stutter."""
+        """Yield the index and the decision for each write of the oracle's controllers that is no stutter.
+
+        A write whose user agent names no controller may be one of them.
+        """
         for index, write in enumerate(self._views.writes):
-            if write.actor != UNKNOWN and write.actor not in self._oracle.controllers:
+            if write.actor != CONTROLLER_MANAGER and write.actor not in self._oracle.controllers:
                 continue
             decision = self._decide(self._views.get_present(index), write)
             if decision and decision.rejection:
@@ -106,7 +98,7 @@ class _Checker:
             if not decision.rejection:
                 return decision
             caveat = caveat or decision.caveat
-        if write.actor == UNKNOWN:
+        if write.actor == CONTROLLER_MANAGER:
             caveat = "the user agent of the request names no controller"
         return rejected._replace(caveat=caveat)
 

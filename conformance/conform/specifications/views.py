@@ -12,13 +12,11 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
 
 class Views:
-    """The objects before each write of a test. `writes` has them with their `actors`."""
+    """The objects before each write of a test. In `writes`, only those of the tested component have an actor."""
 
-    def __init__(self, setup: Mapping[Key, Object], recorded: Sequence[RecordedWrite], actors: Sequence[str]) -> None:
+    def __init__(self, setup: Mapping[Key, Object], recorded: Sequence[RecordedWrite]) -> None:
         self._recorded = recorded
-        self.writes = [
-            Write(actor, _get_kind(write.key), write.old, write.new) for write, actor in zip(recorded, actors, strict=True)
-        ]
+        self.writes = [Write(write.controller, _get_kind(write.key), write.old, write.new) for write in recorded]
         self._store = Store()
         for key, value in setup.items():
             self._store.add(0, Write("", _get_kind(key), None, value))

@@ -238,7 +238,9 @@ def test_a_planted_write_is_rejected_by_its_guard(plant, specification, guard):
 def test_only_the_writes_of_replaced_controllers_are_checked():
     record = Edited()
     create_surplus_pod(record)
-    record.writes[-1] = record.writes[-1]._replace(replica=0, actor="kube-controller-manager/replicaset-controller")
+    record.writes[-1] = record.writes[-1]._replace(
+        replica=0, controller="", actor="kube-controller-manager/replicaset-controller"
+    )
     assert not record.check().violated
 
 
