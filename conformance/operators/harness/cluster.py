@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from math import inf
@@ -27,8 +26,9 @@ from kubeproof.conformance.operators.harness.server import (
     key_of,
     only_updates_times,
 )
+from kubeproof.conformance.operators.harness.wall_clock import WallClock
 from kubeproof.conformance.serve.components import Components, control_plane
-from kubeproof.conformance.serve.handler import Clock, Handler, present
+from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
@@ -118,13 +118,14 @@ class Cluster:
 
     def __init__(self, operator: Operator, snapshot: Snapshot, root_ca: str, order: Order = "forward", seed: int = 0) -> None:
         self.step = 0
+        self.wall = WallClock()
         self.writes: list[RecordedWrite] = []
         self.locks: dict[Key, Object] = {}
         self.versions: list[int] = []
         """The revision of the store after each write."""
         is_setup = snapshot.content is None
         self.replacement = Replacement(operator._replace(replaces=()) if is_setup else operator)
-        self.now = time.time() - SETUP_AGE_S if is_setup and operator.replaces else max(time.time(), snapshot.now)
+        self.now = self.wall.read() - SETUP_AGE_S if is_setup and operator.replaces else max(self.wall.read(), snapshot.now)
         self._horizon = self._awake_until = self._follow_up = self.now
         self._rollout_at = 0.0
         self._store = store.Server.alone(backend=Backend(committed=snapshot.content))
@@ -136,8 +137,8 @@ class Cluster:
         if self.replacement.names:
             self.machines = [_PunctualMachine(each.name, each.number) for each in self.machines]
         cloud = cloud_of(self.machines)
-        self.rules = Rules(self.replacement, cloud, self.machines, snapshot.creations)
-        clock = Clock(present)
+        self.rules = Rules(self.replacement, cloud, self.machines, snapshot.creations, self.wall)
+        clock = Clock(lambda: timestamp(self.wall.read()))
         access, start = Access("RBAC"), run_events.Options(seed=seed, time=clock.time, revision=self.revision)
         # A snapshot has the uids of one generator, which no test may draw again.
         self.server = Server(clock, Random(f"{seed} {self.revision}"), self._observe, store=self._store, access=access)
@@ -192,7 +193,7 @@ class Cluster:
 
     def release_locks(self, keys: set[Key]) -> None:
         """Let locks expire, so that the next candidate takes them at its first attempt instead of 15 s later."""
-        long_ago = time.time() - 3600
+        long_ago = self.wall.read() - 3600
         for key in sorted(keys & self.locks.keys()):
             if key.resource == LEASES:
                 resource = Resource("/apis/coordination.k8s.io/v1", "leases")
@@ -219,7 +220,7 @@ class Cluster:
 
         A timestamp in it may have whole seconds. A step that followed at once could not restart the pods with another one.
         """
-        return int(self._rollout_at) + 1 - time.time()
+        return int(self._rollout_at) + 1 - self.wall.read()
 
     def jump(self) -> bool:
         """Set the components' clock to their next timer, if they still have something to do. Returns whether they have."""
@@ -234,7 +235,7 @@ class Cluster:
 
     def renew_node_leases(self) -> None:
         """Send a heartbeat for each node that is not lost. Those of the kubelets come only when their clock jumps."""
-        renewal = {"spec": {"renewTime": micro_timestamp(time.time())}}
+        renewal = {"spec": {"renewTime": micro_timestamp(self.wall.read())}}
         for machine in self.machines:
             if not machine.is_cut_off:
                 request = merge(requests.LEASES.path(LEASE_NAMESPACE, machine.name), renewal)
@@ -249,7 +250,7 @@ class Cluster:
         """Return the time of the built-in components, before one takes a turn."""
         if self.replacement.names:
             for machine in self.machines:
-                machine.clock_s = time.time() - self.now
+                machine.clock_s = self.wall.read() - self.now
         return self.now
 
     def _started(self, start: Start, handle: Handle, notify: Callable[[], None]) -> Running:
@@ -285,7 +286,7 @@ class Cluster:
         if origin.completes or origin.actor == USER:
             self._follow_up = self.now + FOLLOW_UP_S
         if origin.completes and write.starts_rollout:
-            self._rollout_at = time.time()
+            self._rollout_at = self.wall.read()
         self.writes.append(write)
         self.versions.append(change.revision)
 

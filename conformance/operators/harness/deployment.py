@@ -67,7 +67,8 @@ class Deployment:
             with uninterrupted():
                 process: ProcessTree | InProcess
                 if started.command[0] == REFERENCE:
-                    process = InProcess(started.command, f"replica-{number}", endpoint, site.identity.certificate.decode())
+                    root_ca = site.identity.certificate.decode()
+                    process = InProcess(started.command, f"replica-{number}", endpoint, root_ca, self._cluster.wall)
                 else:
                     process = ProcessTree(started.command, started.environment, site.operator.directory, site.guard, on_line)
                 self._replicas.append(Replica(number, started, endpoint, process, observed=len(self._cluster.writes)))

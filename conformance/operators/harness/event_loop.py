@@ -8,19 +8,25 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from kubeproof.conformance.operators.harness.wall_clock import WallClock
+
 WAIT_MAX_S = 0.1
 """A process may write to its output faster than it is read."""
 
 
 class _Selector(selectors.DefaultSelector):
-    def __init__(self) -> None:
+    def __init__(self, skipping: WallClock | None) -> None:
         super().__init__()
+        self.skipping = skipping
         self.waiter: asyncio.Future[None] | None = None
         self.deadline, self.events = 0.0, 0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         """asyncio passes a timeout other than 0 only when no callback is ready."""
         waiter = self.waiter if timeout != 0 else None
+        if self.skipping and timeout and not waiter:
+            self.skipping.skipped_s += timeout
+            timeout = 0
         ready = super().select(0 if waiter else timeout)
         self.events += len(ready)
         if waiter and (not ready or time.monotonic() > self.deadline):
@@ -31,11 +37,19 @@ class _Selector(selectors.DefaultSelector):
 
 
 class EventLoop(asyncio.SelectorEventLoop):
-    """It uses no threads, so all that is under way is a callback or waits in a socket."""
+    """It uses no threads, so all that is under way is a callback or waits in a socket.
 
-    def __init__(self) -> None:
-        self._counting = _Selector()
+    With a clock for `skipping`, it advances that to its next timer instead of waiting for it.
+    """
+
+    def __init__(self, skipping: WallClock | None = None) -> None:
+        self._counting = _Selector(skipping)
         super().__init__(self._counting)
+
+    def time(self) -> float:
+        """Return the time by which its timers go."""
+        skipping = self._counting.skipping
+        return super().time() + (skipping.skipped_s if skipping else 0)
 
     async def blocked(self) -> int:
         """Wait until all that has arrived is processed and all output is sent, but not for long.

@@ -1,14 +1,13 @@
 """The reference's controllers or scheduler as a replica, run by the harness's own event loop.
 
 Its requests and events pass the replica's endpoint like those of any process, so every fault applies to it. Only the start of
-Python, TLS and HTTP are saved, which would cost more than all the rest of a test.
+Python, TLS and HTTP are saved, which would cost more than all the rest of a test, and the waits for timers.
 """
 
 from __future__ import annotations
 
 import asyncio
 import signal
-import time
 from collections import deque
 from collections.abc import Callable, Collection, Coroutine, Sequence
 from contextlib import suppress
@@ -17,6 +16,7 @@ from random import Random
 from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
+from kubeproof.conformance.operators.harness.wall_clock import WallClock
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.users import ADMIN
@@ -38,7 +38,8 @@ WATCH_OPTIONS = ("watch", "sendInitialEvents", "resourceVersionMatch", "allowWat
 class InProcess:
     """Stands in for a ProcessTree. `root_ca` has the certificates with which pods verify the API server."""
 
-    def __init__(self, command: Sequence[str], identity: str, endpoint: Endpoint, root_ca: str) -> None:
+    def __init__(self, command: Sequence[str], identity: str, endpoint: Endpoint, root_ca: str, wall: WallClock) -> None:
+        self._now = wall.read
         self.pids: set[int] = set()
         self.exit_code: int | None = None
         self._identity, self._endpoint = identity, endpoint
@@ -100,25 +101,25 @@ class InProcess:
         while True:
             await self._is_running.wait()
             has_events.clear()
-            if program.update(time.time()) or component.period_s:
-                await self._send_all(program.work(time.time()))
-            wait_s = min(component.period_s or inf, (program.next_time() or inf) - time.time())
+            if program.update(self._now()) or component.period_s:
+                await self._send_all(program.work(self._now()))
+            wait_s = min(component.period_s or inf, (program.next_time() or inf) - self._now())
             with suppress(TimeoutError):
                 async with asyncio.timeout(None if wait_s == inf else wait_s):
                     await has_events.wait()
 
     async def _acquire(self, lease: str) -> None:
         """Become leader. It never renews, like a release whose retry period is longer than a test."""
-        candidate = Candidate(lease, self._identity, time.time(), min)
-        calls = deque(candidate.start(time.time(), time.time()))
+        candidate = Candidate(lease, self._identity, self._now(), min)
+        calls = deque(candidate.start(self._now(), self._now()))
         while not candidate.leads:
             if calls:
                 number, request = calls.popleft()
                 response = await self._send(request)
-                calls += candidate.receive(number, response, time.time(), time.time())
+                calls += candidate.receive(number, response, self._now(), self._now())
             else:
-                await asyncio.sleep((candidate.next_time() or 0) - time.time())
-                calls += candidate.advance(time.time(), time.time())
+                await asyncio.sleep((candidate.next_time() or 0) - self._now())
+                calls += candidate.advance(self._now(), self._now())
 
     async def _send_all(self, work: Requests) -> None:
         with suppress(StopIteration):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
@@ -227,7 +226,7 @@ class Play:
             elif not lock_step.is_too_stale and self._cluster.jump():
                 turns = self._cluster.components.sync()
             elif self._outage_until is not None:
-                await asyncio.sleep(self._outage_until - time.time())
+                await asyncio.sleep(self._outage_until - self._cluster.wall.read())
                 self._outage_until = None
             elif self._lagging:
                 await lock_step.release(self._lagging.pop())
@@ -307,7 +306,7 @@ class Play:
             self._outage_until = 0
             if CRON_JOBS in self._cluster.replacement.names and fault.point and is_scheduled(fault.point):
                 # The name of a CronJob's Job has the minute, so only from the next one on can there be another Job.
-                self._outage_until = (time.time() // 60 + 1) * 60 + SCHEDULE_S
+                self._outage_until = (self._cluster.wall.read() // 60 + 1) * 60 + SCHEDULE_S
         elif error := ERRORS.get(kind):
             # The response comes before the event: a client that has the event first would not need to guess.
             call.respond(Response(error.code, error.status()))

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Sequence
 from math import inf
 
 from kubeproof.conformance.operators.harness.record import RuleViolation
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION, Replacement
+from kubeproof.conformance.operators.harness.wall_clock import WallClock
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, all_rules, is_violated, rules_with
@@ -50,9 +50,12 @@ SKEW_S = 2.0
 class Rules:
     """`violated` has the first violation of each rule. The cluster keeps `step` up to date."""
 
-    def __init__(self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write]) -> None:
+    def __init__(
+        self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write], wall: WallClock
+    ) -> None:
+        self._wall = wall
         flags = Flags(replacement.node_grace_s, POD_ADDRESSES)
-        self.history = History(time.time(), cloud, {each.name: each for each in machines}, flags=flags)
+        self.history = History(wall.read(), cloud, {each.name: each for each in machines}, flags=flags)
         for write in creations:
             self.history.add(write)
         self.monitor = Monitor(OF_RELEASE if replacement.names else OF_REFERENCE, self.history)
@@ -132,7 +135,7 @@ class Rules:
         if not self._replacement.names:
             self.history.now = now
             return
-        self.history.now = time.time()
+        self.history.now = self._wall.read()
         self._drift_s = max(self._drift_s, abs(now - self.history.now))
         self.history.skew_s = SKEW_S + self._drift_s
 

@@ -13,6 +13,7 @@ from typing import Self
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.deployment import Site
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.play import Play
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
@@ -43,7 +44,7 @@ class Harness:
         begun, prepared = time.process_time(), self._prepared
         cluster = Cluster(self._operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
         cluster.converge()
-        loop = EventLoop()
+        loop = EventLoop(cluster.wall if self._operator.command[0] == REFERENCE else None)
         with (
             TemporaryDirectory(dir=self._guard.folder, ignore_cleanup_errors=True) as folder,
             asyncio.Runner(loop_factory=lambda: loop) as runner,
