@@ -3,4 +3,4 @@ system: scripted
 options: {script: stale-claim}
 expected: holds
 distinct:
-  - {size: {}, states: 18}
+  - {size: {}, states: 20}

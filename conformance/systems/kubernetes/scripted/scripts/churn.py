@@ -118,7 +118,7 @@ def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
     return (together(*[change() for _ in range(random.choice((1, 1, 2)))]) for _ in range(count))
 
 
-def without_lag(rule: Rule) -> Rule:
+def _without_lag(rule: Rule) -> Rule:
     """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
 
     def holds(cause: object, history: History) -> Finding:
@@ -137,7 +137,7 @@ CLUSTER = (
 def churn() -> Script:
     """Pods with all kinds of demands come, change and go, and so do nodes. After each change, no pod that fits is pending."""
     actions: list[Action] = [action for change in _changes(80, [""]) for action in (change, Converge())]
-    return scheduling(CLUSTER, *actions)._replace(rules=[*map(without_lag, RULES)])
+    return scheduling(CLUSTER, *actions)._replace(rules=[*map(_without_lag, RULES)])
 
 
 def churn_of_priorities() -> Script:
@@ -145,7 +145,7 @@ def churn_of_priorities() -> Script:
     classes = {"low": 1, "middle": 2, "high": 3}
     setup = *CLUSTER, *(create(PRIORITY_CLASSES, name, value=value) for name, value in classes.items())
     rules = *FILTERS, placement.victims_make_way, placement.nominations_are_respected
-    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(without_lag, rules)])
+    return scheduling(setup, *_changes(80, [*classes]))._replace(rules=[*map(_without_lag, rules)])
 
 
 def _on(name: str, host: str, *claims: str, cpu: str = "3") -> Send:
@@ -224,7 +224,7 @@ def queued_pods() -> Script:
     ]
     script = scheduling([*_full_node(), pod("wary", affinity=REPELS_WEB, nodeName="a")], *actions)
     rules = *FILTERS, placement.victims_make_way
-    return script._replace(rules=[*map(without_lag, rules)])
+    return script._replace(rules=[*map(_without_lag, rules)])
 
 
 def replaced_victim() -> Script:

@@ -136,7 +136,9 @@ def stale_claim() -> Script:
         scale(STATEFUL_SETS, 2),
         remove("web-1"),
         delete(PERSISTENT_VOLUME_CLAIMS, "data-web-1"),
-        Converge(120),
+        Wait(120),
+        report("web-1"),
+        Converge(),
     ]
     rules = identities.claims_are_retained, identities.ordinals_are_complete
     fixed = Script(rules, setup, actions, [controller(AS_RELEASED, Fixes(retries_stale_claims=True)), CLAIM_PROTECTION])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -11,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import jobs
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, what_is_foreign_stays, workloads_keep_to_their_pods
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, nth_pod, remove, report, template
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
@@ -27,7 +29,6 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.churn import without_lag
 from kubeproof.conformance.systems.kubernetes.scripted.walks import IS_DELETED, some_pod, status, walk
 from kubeproof.impl.client.requests import CRON_JOBS, JOBS, PODS
 from kubeproof.impl.controllers.cron_job import cron_job as cron_controller
@@ -254,9 +255,14 @@ def unseen_cron_jobs() -> Script:
     return fixed.as_released(hazards, controllers=[cron_controller(OPTIONS.time_zones), JOB])
 
 
+def _about_the_store(rule: Rule) -> Rule:
+    """Return a rule that accepts only what the stored objects justify, not what a stale cache does."""
+    return rule._replace(holds=lambda write, history: rule.holds(write, replace(history, observed=history.count - 1)))
+
+
 def stale_job() -> Script:
     """One of the two pods of a Job succeeds, and the controller observes the removal of its finalizer before the new count."""
-    rules = [without_lag(jobs.completions_not_exceeded)]
+    rules = [_about_the_store(jobs.completions_not_exceeded)]
     actions = _job(completions=2, parallelism=2), Converge(1), Delay(["jobs"]), SUCCEEDS, Wait(2), Converge(1)
     fixed = Script([what_is_foreign_stays, *rules], [ACCOUNT], actions, [Fixes(awaits_own_writes=True).apply(JOB)])
     return fixed.as_released(rules, controllers=[JOB])
