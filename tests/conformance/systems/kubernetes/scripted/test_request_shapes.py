@@ -9,11 +9,33 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.scripted.objects import node, pod
-from kubeproof.conformance.systems.kubernetes.scripted.script import Script, Wait, create, delete, patch, together
+from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
+from kubeproof.conformance.systems.kubernetes.scripted.objects import new_image, node, pod, workload
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Delay,
+    Script,
+    Wait,
+    create,
+    delete,
+    patch,
+    together,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.client.controller import Controller
-from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, PODS, SECRETS, SERVICE_ACCOUNTS, SERVICES
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    ENDPOINTS,
+    JOBS,
+    PODS,
+    REPLICATION_CONTROLLERS,
+    SECRETS,
+    SERVICE_ACCOUNTS,
+    SERVICES,
+    STATEFUL_SETS,
+)
 from kubeproof.impl.cloud import cloud_controllers
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
@@ -28,7 +50,6 @@ OF_REFERENCE = {row.shape for row in ROWS if row.sent_by != "release"}
 AUDITED = {row.shape.as_audited() for row in ROWS if row.sent_by != "reference"}
 DRIVERS = {"addon-manager", "disk.kubeproof.io", "external-attacher", "external-resizer"}
 """They stand for a CSI driver and its installation, which are no part of Kubernetes."""
-WORKLOADS = {"cronjob", "daemon-set", "deployment", "job", "replicaset", "replication", "statefulset"}
 
 
 def rare_requests() -> Script:
@@ -59,6 +80,28 @@ def rare_requests() -> Script:
     return Script((), [], actions, all_controllers(), cloud_controllers)
 
 
+def adoptions() -> Script:
+    """Each workload orphans what it owns, and its successor adopts that. Those with revisions are rolled back."""
+    template = {
+        "metadata": {"labels": WEB},
+        "spec": {"containers": [{"name": "main", "image": "app:1"}], "restartPolicy": "Never"},
+    }
+    creations = {resource: workload(resource) for resource in (DEPLOYMENTS, DAEMON_SETS)}
+    creations[STATEFUL_SETS] = workload(STATEFUL_SETS, podManagementPolicy="Parallel")
+    creations[REPLICATION_CONTROLLERS] = workload(REPLICATION_CONTROLLERS, selector=WEB)
+    creations[JOBS] = create(JOBS, "web", spec={"manualSelector": True, "selector": {"matchLabels": WEB}, "template": template})
+    actions = []
+    for resource, creation in creations.items():
+        actions += [creation, Wait(2), delete(resource, "web", propagationPolicy="Orphan"), Wait(2), creation, Wait(2)]
+        if resource == STATEFUL_SETS:
+            actions.append(patch(PODS, "web-0", metadata={"labels": {"statefulset.kubernetes.io/pod-name": None}}))
+        if resource in (STATEFUL_SETS, DAEMON_SETS):
+            actions += [Delay(["controllerrevisions"]), new_image(resource, "app:2"), Converge(1)]
+            actions += [new_image(resource, "app:3"), new_image(resource, "app:2")]
+        actions += [delete(resource, "web", propagationPolicy="Background"), Wait(2)]
+    return Script((), [node("a")], actions, all_controllers())
+
+
 def describe(shapes: Iterable[Shape]) -> list[str]:
     return sorted(" ".join(shape) for shape in shapes)
 
@@ -67,10 +110,7 @@ def describe(shapes: Iterable[Shape]) -> list[str]:
 def sent() -> set[Shape]:
     """Walks and churns are long, and send nothing else."""
     scripts = [make() for name, make in SCRIPTS.items() if "walk" not in name and "churn" not in name]
-    shapes = run_scripts([*scripts, rare_requests()])
-    return {
-        shape for shape in shapes if shape.sender not in DRIVERS and shape.sender.removesuffix("-controller") not in WORKLOADS
-    }
+    return {shape for shape in run_scripts([*scripts, rare_requests(), adoptions()]) if shape.sender not in DRIVERS}
 
 
 def test_the_reference_sends_no_other_requests_than_the_release(sent: set[Shape]) -> None:
