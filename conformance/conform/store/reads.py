@@ -52,7 +52,7 @@ def check_counts(probe: Probe) -> None:
         names = [entry.name for entry in probe.compute_state(revision=revision)]
         for skipped, after in enumerate(("", *names)):
             for limit in (0, 1, 2):
-                what = f"count of a list after {after or 'no key'} with limit {limit} at revision {revision or 'latest'}"
+                what = f"count of a list (after: {after or 'none'}, limit: {limit}, revision: {revision or 'latest'})"
                 expect(what, len(names) - skipped, probe.read(after=after, limit=limit, revision=revision).total)
     expect("count of a list with count_only", len(probe.compute_state()), probe.read(count_only=True).total)
 

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS, Need
 from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe, Undecided, Violated
-from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, UNAUTHENTICATED, Client, Failed
+from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAUTHENTICATED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
 from kubeproof.conformance.record.etcd.shared import PREFIX
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -20,7 +20,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 KIND = "conform"
 IGNORED = "ignored"
 """The verdict of a row in which the store differs from etcd without harm to Kubernetes."""
-HOW_TO_COMPACT = "add --compact, which discards the history of the whole store, or --no-compact to omit compaction"
+HOW_TO_COMPACT = "add --compact to check it, which discards the history of the whole store, or --no-compact to omit it"
 
 
 class Options(NamedTuple):
@@ -46,15 +46,15 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
     """Check a store. `announce` is called with the id of each row before its check."""
     started = time.monotonic()
     prefix = f"{PREFIX}{token_hex(8)}/"
-    needs = [need for need in (*NEEDS, *COMPACTION_NEEDS, *EXTRAS) if options.only is None or options.only.search(need.id)]
     probes: list[Probe] = []
     rows: list[Row] = []
     try:
         with connect(url, options.security, options.timeout_s) as client:
             version = _greet(url, client, prefix)
             try:
-                for need in needs:
+                for need in _select(options):
                     if need in COMPACTION_NEEDS and not options.compact:
+                        rows.append(Row(need, Verdict.UNKNOWN, HOW_TO_COMPACT))
                         continue
                     if announce:
                         announce(need.id)
@@ -65,17 +65,16 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
     except NotReachable as problem:
         # The URL may contain a password, which `connect` has rejected.
         return Result(re.sub(r"[^/]*@", "", url), KIND, Verdict.INVALID, message=shortened(str(problem)))
-    omitted = [need for need in needs if need in COMPACTION_NEEDS and not options.compact]
-    if options.compact is None:
-        rows += [Row(need, Verdict.UNKNOWN, "needs --compact") for need in omitted]
-    rows.sort(key=lambda row: needs.index(row.need))
     verdict, violated, message = _summarize(rows)
-    if omitted and options.compact is None:
-        message += f"; {HOW_TO_COMPACT}"
     if leftover:
         message += f"; keys may be left under {prefix}: {leftover}"
     details = {"version": version, "prefix": prefix, **_describe(rows)}
     return Result(url, KIND, verdict, violated, message, time.monotonic() - started, details)
+
+
+def _select(options: Options) -> list[Need]:
+    needs = (*NEEDS, *EXTRAS) if options.compact is False else (*NEEDS, *COMPACTION_NEEDS, *EXTRAS)
+    return [need for need in needs if options.only is None or options.only.search(need.id)]
 
 
 def _greet(url: str, client: Client, prefix: str) -> str | None:
@@ -106,6 +105,8 @@ def _check(need: Need, probe: Probe) -> Row:
     except (Undecided, LimitReached) as obstacle:
         return Row(need, Verdict.UNKNOWN, shortened(str(obstacle)))
     except Failed as failure:
+        if failure.code == DEADLINE_EXCEEDED:
+            return Row(need, Verdict.UNKNOWN, f"a request got no response within {probe.timeout_s:g} s (--timeout)")
         # Another client may compact the store at any time.
         is_blameless = failure.is_transient or failure.code == PERMISSION_DENIED or str(failure) == COMPACTED
         return Row(need, Verdict.UNKNOWN if is_blameless else broken, shortened(f"a request failed: {failure}"))
@@ -134,10 +135,10 @@ def _summarize(rows: Sequence[Row]) -> tuple[Verdict, str | None, str]:
         return Verdict.VIOLATED, violated[0].need.id, violated[0].message
     if unknown:
         held = len(needed) - len(unknown)
-        return Verdict.UNKNOWN, None, f"{held} of {len(needed)} needs hold, but {unknown[0].need.id}: {unknown[0].message}"
+        return Verdict.UNKNOWN, None, f"{held} of {len(needed)} needs hold; {unknown[0].need.id} is unknown: {unknown[0].message}"
     if not needed:
-        return Verdict.UNKNOWN, None, "no need of Kubernetes was checked"
-    return Verdict.HOLDS, None, "the store meets each need of Kubernetes that was selected"
+        return Verdict.UNKNOWN, None, "none of the selected rows is a need that Kubernetes has of this store"
+    return Verdict.HOLDS, None, "the store meets each checked need of Kubernetes"
 
 
 def _describe(rows: Sequence[Row]) -> dict[str, object]:

@@ -199,7 +199,7 @@ class OtherErrorText(Proxy):
 
 
 class CountOfPage(Proxy):
-    row, message = "counts", "with limit 1"
+    row, message = "counts", "limit: 1"
 
     def range(self, request):
         response = self.forward(request)
