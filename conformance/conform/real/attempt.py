@@ -6,6 +6,7 @@ the writes of kubelets and users are sent as the Run has them.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from functools import partial
 
@@ -15,12 +16,15 @@ from kubeproof.conformance.conform.real.counterexample import RecordedStep
 from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite, get_version
 from kubeproof.conformance.conform.real.hazards import Observation
 from kubeproof.conformance.conform.real.requests import get_path
+from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
-from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes, reject
+from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, TICK
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -34,9 +38,14 @@ CONTROLLERS = {
     "statefulsets": "statefulset-controller",
     "jobs": "job-controller",
     syncs.RELEASE: "job-controller",
-}
+    "cronjobs": "cronjob-controller",
+    BUDGETS: "disruption-controller",
+    CLAIM_PROTECTION: "persistentvolumeclaim-protection-controller",
+} | dict.fromkeys(COLLECTORS, "garbage-collector-controller")
 """The name in `--controllers` of each controller of a Run."""
 PROBE = "probe"
+LASTING_S = 10.0
+"""How long the leaders run freely after the last step, if the hazard is that they do not act."""
 
 
 def find_obstacle(steps: list[RecordedStep]) -> str | None:
@@ -80,25 +89,44 @@ class Attempt:
         self._syncing: set[tuple[str, str]] = set()
         """The processes and controllers that have begun a sync in the current step."""
         self._has_backup = False
+        self._schedule = Schedule(sum(step.action == TICK for step in steps))
 
     def close(self) -> None:
         """End all components."""
         while self._components:
             self._components.popitem()[1].kill()
 
-    def run(self) -> Observation:
-        """Take all steps, and return what has happened."""
+    def run(self, *, is_lasting: bool = False) -> Observation:
+        """Take all steps, and return what has happened. If the hazard `is_lasting`, the leaders get time to repair it."""
         self._client.clear()
-        self._writes.create_objects(self._steps[0].data.objects)
+        objects = self._steps[0].data.objects
+        self._writes.create_objects([self._schedule.apply(each) if each["kind"] == "CronJob" else each for each in objects])
         for lease in dict.fromkeys(self._list_leases()):
             self._writes.settle(self._start(f"{lease}-0"))
         for number, step in enumerate(self._steps, 1):
+            if is_lasting and number == len(self._steps):
+                # A write that is still waiting would wake its controller after the step.
+                for process in self._leaders.values():
+                    self._writes.settle(self._get_component(process))
             try:
                 self._take(step, self._steps[number:])
             except (Refuted, Inconclusive) as problem:
                 raise type(problem)(f"step {number}: {problem}") from None
+        if is_lasting:
+            self._run_freely()
         self._observed.objects = self._client.list_objects()
         return self._observed
+
+    def _run_freely(self) -> None:
+        end = time.monotonic() + LASTING_S
+
+        def has_ended() -> bool:
+            is_last_round = time.monotonic() > end
+            for process in self._leaders.values():
+                self._writes.deliver_all(self._get_component(process))
+            return is_last_round
+
+        wait_for(has_ended, "the leaders to act", self._limits)
 
     def _list_leases(self) -> Iterator[str]:
         """Yield the Leases whose holders take part. Other components would only cost time."""
@@ -138,6 +166,8 @@ class Attempt:
         self._freeze(step.data)
         if step.action == faults.RESTORE:
             self._restore()
+        if step.action == TICK:
+            self._schedule.wait_for_next(self._limits)
         for request in step.writes:
             self._write(request, is_delayed=step.action == ARRIVE)
         self._hold_in_flight(step, later)
@@ -187,9 +217,7 @@ class Attempt:
             self._syncing.add((request.sender, request.controller))
             component.catch_up()
             # A sync of the Run begins with its step, so what the controller has decided on an earlier cache does not count.
-            for write in component.gate.waiting.copy():
-                if write.account == account and write.events < component.gate.events:
-                    reject(component, write)
+            component.reject_outdated(account)
         return self._writes.wait_for_write(component, account, request)
 
     def _hold_in_flight(self, step: RecordedStep, later: list[RecordedStep]) -> None:
@@ -226,10 +254,8 @@ class Attempt:
         self._plane.restore(self._limits)
         after = {get_path(value): value for value in self._client.list_objects()}
         self._observed.lost += [value for path, value in (after | before).items() if before.get(path) != after.get(path)]
-        needed = {get_lease(request.sender) for step in self._steps for request in step.writes}
-        for lease, process in self._leaders.copy().items():
-            if lease in needed:
-                self._start(process)
+        for process in self._leaders.copy().values():
+            self._start(process)
 
     def _require_writes(self) -> None:
         """Make sure that it is the fault that makes a write fail, and not a busy machine."""
@@ -277,5 +303,5 @@ class Attempt:
         for write in component.gate.waiting.copy():
             if PROBE.encode() in write.body:
                 return True
-            reject(component, write)
+            component.reject(write)
         return False

@@ -11,7 +11,7 @@ from functools import partial
 
 from kubeproof.conformance.conform.real.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, Process
-from kubeproof.conformance.conform.real.gate import Gate, get_version
+from kubeproof.conformance.conform.real.gate import REJECTED, Gate, HeldWrite, get_version
 from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.operators.harness.activity import probe
 from kubeproof.conformance.run.limits import Limits
@@ -51,6 +51,8 @@ class Component:
                 "kubeconfig": kubeconfig,
                 "controllers": ",".join(sorted(controllers)),
                 "kube-api-content-type": JSON,
+                "kube-api-qps": 1000,
+                "kube-api-burst": 1000,
                 "leader-elect-lease-duration": LEASE,
                 "leader-elect-renew-deadline": RENEW_DEADLINE,
                 "leader-elect-retry-period": RETRY_PERIOD,
@@ -106,6 +108,17 @@ class Component:
         before = probe().progress(pids)
         time.sleep(max(QUIET_S, probe().interval_s()))
         return probe().are_asleep(pids) and probe().progress(pids) == before
+
+    def reject(self, write: HeldWrite) -> None:
+        """Fail a write without delivering it."""
+        self.gate.waiting.remove(write)
+        write.responses.put(REJECTED)
+
+    def reject_outdated(self, account: str | None = None) -> None:
+        """Fail the writes that one controller, or any, has sent before its latest event. It then syncs again."""
+        for write in self.gate.waiting.copy():
+            if account in (None, write.account) and write.events < self.gate.events:
+                self.reject(write)
 
     def pause(self) -> None:
         """Stop the process until it catches up. Its clock continues."""

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from itertools import combinations
+from itertools import combinations, pairwise
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, name_of
@@ -23,6 +24,7 @@ class Change(NamedTuple):
     before: Object | None
     after: Object | None
     cached: Object | None = None
+    subresource: str = ""
 
 
 @dataclass
@@ -48,12 +50,20 @@ class Observation:
         """Return all states that the objects of a kind have had."""
         return [change.after for change in self.changes if change.after and change.after["kind"] == kind]
 
+    def select_dependents(self, kind: str, owner: Object) -> list[Object]:
+        """Return the objects of a kind at the end that an owner controls."""
+        return [value for value in self.select(kind) if fields.controller(value) == fields.uid(owner)]
+
+    def list_deleted_owners(self, finalizer: str) -> list[Object]:
+        """Return the objects that have been deleted with the finalizer of a propagation policy."""
+        return [change.after for change in self.changes if change.after and finalizer in fields.finalizers(change.after)]
+
 
 def find_surplus_pods(observed: Observation) -> str | None:
     """Find an owner with more active pods than it has ever requested."""
     for owner in observed.objects:
         uid = fields.uid(owner)
-        pods = [pod for pod in observed.select("Pod") if fields.is_active(pod) and fields.controller(pod) == uid]
+        pods = [pod for pod in observed.select_dependents("Pod", owner) if fields.is_active(pod)]
         if not pods:
             continue
         specs = [version["spec"] for version in observed.list_versions(owner["kind"]) if fields.uid(version) == uid]
@@ -111,7 +121,7 @@ def find_duplicate_pod(observed: Observation) -> str | None:
 
 def find_second_binding(observed: Observation) -> str | None:
     """Find a pod that has moved to another node."""
-    for sender, before, after, _ in observed.changes:
+    for sender, before, after, *_ in observed.changes:
         if after and fields.node_of(before) not in ("", fields.node_of(after)):
             return f"{sender} has moved {name_of(after)} from {fields.node_of(before)} to {fields.node_of(after)}"
     return None
@@ -119,9 +129,90 @@ def find_second_binding(observed: Observation) -> str | None:
 
 def find_wrong_target(observed: Observation) -> str | None:
     """Find a write that has hit the successor of the object that it was meant for."""
-    for sender, before, _, cached in observed.changes:
+    for sender, before, _, cached, _ in observed.changes:
         if before and cached and fields.uid(before) != fields.uid(cached):
             return f"a write of {sender} for an earlier {name_of(before)} has hit its successor"
+    return None
+
+
+def find_deleted_claim(observed: Observation) -> str | None:
+    """Find a claim that was deleted although its StatefulSet has never shrunk."""
+    sizes = [version["spec"]["replicas"] for version in observed.list_versions("StatefulSet")]
+    if any(later < earlier for earlier, later in pairwise(sizes)):
+        return None
+    for sender, before, after, *_ in observed.changes:
+        if before and before["kind"] == "PersistentVolumeClaim" and fields.is_deleted(after):
+            return f"{sender} has deleted {name_of(before)}, although its StatefulSet was never scaled down"
+    return None
+
+
+def find_missing_pod(observed: Observation) -> str | None:
+    """Find a StatefulSet that lacks a pod."""
+    for owner in observed.select("StatefulSet"):
+        count = len(observed.select_dependents("Pod", owner))
+        if count < owner["spec"]["replicas"]:
+            return f"{name_of(owner)} has {count} of {counted(owner['spec']['replicas'], 'pod')}, and its controller is idle"
+    return None
+
+
+def find_unexpected_job(observed: Observation) -> str | None:
+    """Find an unfinished Job that its CronJob does not list."""
+    for owner in observed.select("CronJob"):
+        active = {reference["uid"] for reference in fields.items(owner, "status", "active")}
+        for job in _select_unfinished_jobs(observed, owner):
+            if fields.uid(job) not in active:
+                return f"{name_of(owner)} does not list {name_of(job)} as active"
+    return None
+
+
+def find_concurrent_jobs(observed: Observation) -> str | None:
+    """Find a CronJob with more unfinished Jobs than its policy allows."""
+    for owner in observed.select("CronJob"):
+        jobs = _select_unfinished_jobs(observed, owner)
+        if len(jobs) > 1 and owner["spec"]["concurrencyPolicy"] == "Forbid":
+            return f"{listed(map(name_of, jobs))} of {name_of(owner)} are both active"
+    return None
+
+
+def _select_unfinished_jobs(observed: Observation, owner: Object) -> list[Object]:
+    jobs = observed.select_dependents("Job", owner)
+    return [job for job in jobs if not fields.has(job, "Complete") and not fields.has(job, "Failed")]
+
+
+def find_exceeded_budget(observed: Observation) -> str | None:
+    """Find a last write that has evicted a healthy pod which its budget required."""
+    last = observed.changes[-1]
+    if last.before is None or last.subresource != "eviction" or not fields.is_healthy(last.before):
+        return None
+    healthy = sum(map(fields.is_healthy, observed.select("Pod")))
+    for budget in observed.select("PodDisruptionBudget"):
+        required = budget["spec"]["minAvailable"]
+        if healthy < required:
+            return (
+                f"the eviction of {name_of(last.before)} leaves {healthy} healthy of the {required} required pods"
+            )
+    return None
+
+
+def find_deleted_orphan(observed: Observation) -> str | None:
+    """Find a pod that a controller has deleted after its owner was removed with the policy Orphan."""
+    owners = {fields.uid(owner) for owner in observed.list_deleted_owners("orphan")}
+    removed = set()
+    for sender, before, after, *_ in observed.changes:
+        if before and after is None and fields.uid(before) in owners:
+            removed.add(fields.uid(before))
+        elif before and fields.controller(before) in removed and fields.is_deleted(after) and sender.startswith(MANAGER):
+            return f"{sender} has deleted {name_of(before)}, which was to be orphaned"
+    return None
+
+
+def find_remaining_dependent(observed: Observation) -> str | None:
+    """Find a pod that has outlived an owner which was deleted in the foreground."""
+    remaining = {fields.uid(value) for value in observed.objects}
+    for owner in observed.list_deleted_owners("foregroundDeletion"):
+        pods = observed.select_dependents("Pod", owner)
+        if pods and fields.uid(owner) not in remaining:
+            return f"{name_of(owner)} is removed before {listed(map(name_of, pods))}"
     return None
 
 
@@ -136,4 +227,14 @@ CHECKS: dict[str, Callable[[Observation], str | None]] = {
     "one_pod_per_ordinal": find_duplicate_pod,
     "bound_once": find_second_binding,
     "no_lost_write": find_wrong_target,
+    "deleted_replacement": find_wrong_target,
+    "deleted_claim": find_deleted_claim,
+    "missing_pod": find_missing_pod,
+    "unexpected_job": find_unexpected_job,
+    "concurrent_jobs": find_concurrent_jobs,
+    "exceeded_budget": find_exceeded_budget,
+    "deleted_orphan": find_deleted_orphan,
+    "remaining_dependent": find_remaining_dependent,
 }
+LASTING = ("missing_pod", "unexpected_job")
+"""The hazards which say that a state lasts, although the leaders run."""

@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing
 from kubeproof.conformance.conform.real.attempt import Attempt, find_obstacle
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, require_executables, start_control_plane
 from kubeproof.conformance.conform.real.counterexample import Counterexample, read_counterexample
-from kubeproof.conformance.conform.real.hazards import CHECKS
+from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
@@ -85,8 +85,11 @@ class RealCluster:
 
 
 def _attempt(plane: ControlPlane, counterexample: Counterexample, limits: Limits) -> str:
+    is_lasting = counterexample.violated in LASTING
     with closing(Attempt(plane, counterexample.steps, limits)) as attempt:
-        finding = CHECKS[counterexample.violated](attempt.run())
+        finding = CHECKS[counterexample.violated](attempt.run(is_lasting=is_lasting))
     if finding is None:
-        raise Refuted(f"all steps are possible, but do not lead to {counterexample.violated}")
+        problem = f"all steps are possible, but do not lead to {counterexample.violated}"
+        # A Run does not say when the timers of a controller fire, and any of them may have woken it.
+        raise Inconclusive(problem) if is_lasting else Refuted(problem)
     return finding

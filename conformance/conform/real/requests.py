@@ -86,7 +86,9 @@ def summarize(value: Object | None, *, with_status: bool) -> Object | None:
         "taints": [taint["key"] for taint in spec.get("taints") or ()],
     }
     if with_status:
-        summary["status"] = stored(value, "pod").value.get("status")
+        # Real times are not those of the Run.
+        status = stored(value, "pod").value.get("status") or {}
+        summary["status"] = status | {"lastScheduleTime": None, "disruptedPods": sorted(status.get("disruptedPods", ()))}
     return summary
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from kubeproof.conformance.conform.real.client import MERGE_PATCH, Client
 from kubeproof.conformance.conform.real.component import Component
-from kubeproof.conformance.conform.real.gate import NO_RESPONSE, REJECTED, HeldWrite
+from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite
 from kubeproof.conformance.conform.real.hazards import Change
 from kubeproof.conformance.conform.real.requests import (
     COMPUTED_NAMES,
@@ -26,7 +26,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.client.requests import Object
+from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, Object
+from kubeproof.impl.scheduler.plugins.claims import BIND_COMPLETED
 
 PATIENCE_S = 90.0
 """How long a component may take for a write. The Job controller waits 10 s after a failed pod, and doubles that."""
@@ -63,6 +64,17 @@ class Writes:
         if new.get("status"):
             real = self._client.require("PATCH", f"{get_path(real)}/status", {"status": new["status"]}, MERGE_PATCH)
         self.changes.append(Change(USER, None, real))
+        self._provision(real)
+
+    def _provision(self, value: Object) -> None:
+        """Bind a new claim. A Run has no volumes, and assumes that each claim gets one immediately."""
+        if value["kind"] != "PersistentVolumeClaim":
+            return
+        name = f"pvc-{fields.uid(value)}"
+        spec = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": f"/{name}"}}
+        self._client.require("POST", PERSISTENT_VOLUMES.everywhere, {"metadata": {"name": name}, "spec": spec})
+        binding = {"metadata": {"annotations": {BIND_COMPLETED: "yes"}}, "spec": {"volumeName": name}}
+        self._client.require("PATCH", get_path(value), binding, MERGE_PATCH)
 
     def send(self, expected: Request) -> None:
         """Send a write of a user or a kubelet, for whom no real process acts."""
@@ -91,8 +103,9 @@ class Writes:
             after = response.body if response.code < 400 else None
             if after and expected.object:
                 self.names.learn(expected.object, after)
+                self._provision(after)
         if after != before:
-            self.changes.append(Change(expected.sender, before, after, cached))
+            self.changes.append(Change(expected.sender, before, after, cached, target.subresource))
         self._compare(expected, target, response, before, after)
         return response
 
@@ -142,7 +155,7 @@ class Writes:
             for write in waiting:
                 if not self._pass_bookkeeping(component, write):
                     others[self._find_mismatch(expected, write)] = None
-                    reject(component, write)
+                    component.reject(write)
             if waiting:
                 component.catch_up()
             return None
@@ -154,13 +167,22 @@ class Writes:
             raise Inconclusive(f"{problem}; it has requested {', '.join(others) or 'nothing else'}") from None
 
     def settle(self, component: Component) -> None:
-        """Let a component that has just started do its bookkeeping."""
+        """Let a component observe all events, and do its bookkeeping."""
+        component.catch_up()
+        component.reject_outdated()
 
         def is_settled() -> bool:
             component.catch_up()
             return not any(self._pass_bookkeeping(component, write) for write in component.gate.waiting.copy())
 
         wait_for(is_settled, f"{component.executable} to settle", self._limits, PATIENCE_S)
+
+    def deliver_all(self, component: Component) -> None:
+        """Let a component observe all events, and deliver whatever it writes."""
+        component.catch_up()
+        while component.gate.waiting:
+            write = component.gate.waiting.pop(0)
+            write.responses.put(self._client.send(write.method, write.path, write.body, write.content_type))
 
     def _pass_bookkeeping(self, component: Component, write: HeldWrite) -> bool:
         """Deliver a write if it is no step of a Run, such as an update of observedGeneration."""
@@ -201,21 +223,18 @@ class Writes:
         if target.verb == UPDATE and expected.object is not None:
             difference = self._find_difference(expected.object, self._predict(write), target)
             return difference and f"{described} ({difference})"
+        if expected.changed and self._is_bookkeeping(write):
+            return described
         return ""
 
     def _is_same_creation(self, target: Target, expected: Object, real: Object) -> bool:
         name = fields.at(expected, "metadata", "name")
-        is_new = target.resource in COMPUTED_NAMES and not self.names.knows(name)
-        has_name = is_new or name == fields.at(real, "metadata", "name")
+        real_name = fields.at(real, "metadata", "name")
+        are_new = target.resource in COMPUTED_NAMES and not self.names.knows(name) and not self.names.knows(real_name)
+        has_name = are_new or name == real_name
         return has_name and summarize(expected, with_status=False) == summarize(real, with_status=False)
 
     def _find_real_target(self, expected: Request) -> Target:
         target = find_target(expected.method, expected.path)
         assert target is not None
         return target._replace(name=self.names.to_real(target.name))
-
-
-def reject(component: Component, write: HeldWrite) -> None:
-    """Fail a write without delivering it."""
-    component.gate.waiting.remove(write)
-    write.responses.put(REJECTED)

@@ -1,12 +1,14 @@
 """Steps and their outcomes, on the reference's API server. A user sends the writes, so that no component is needed."""
 
 import json
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
 
 from kubeproof.conformance.conform.real import writes
 from kubeproof.conformance.conform.real.attempt import Attempt
+from kubeproof.conformance.conform.real.component import Component
 from kubeproof.conformance.conform.real.counterexample import read_counterexample
 from kubeproof.conformance.conform.real.gate import REJECTED, HeldWrite
 from kubeproof.conformance.conform.real.hazards import CHECKS
@@ -81,6 +83,7 @@ def test_bookkeeping_passes_other_writes_fail_and_a_timeout_refutes_nothing(clie
     wrong, right = (hold("POST", f"{pod}/binding", {"target": {"name": node}}) for node in ("node-1", "node-0"))
     gate = SimpleNamespace(waiting=[note, wrong])
     scheduler = SimpleNamespace(gate=gate, wait_until_idle=lambda: None, catch_up=lambda: None)
+    scheduler.reject = partial(Component.reject, scheduler)
     (expected,) = steps[-1].writes
 
     monkeypatch.setattr(writes, "PATIENCE_S", 0)

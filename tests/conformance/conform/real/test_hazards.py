@@ -3,7 +3,10 @@
 import pytest
 
 from kubeproof.conformance.conform.real.hazards import CHECKS, Change, Observation
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
+
+OWNED = {"ownerReferences": [{"uid": "web", "controller": True}]}
 
 
 def make(kind, name, uid="", metadata=(), **parts):
@@ -12,8 +15,7 @@ def make(kind, name, uid="", metadata=(), **parts):
 
 def make_pod(name, node="", phase="Running", **more):
     spec = {"nodeName": node, "containers": [{"resources": {"requests": {"cpu": "600m"}}}]}
-    owners = {"ownerReferences": [{"uid": "web", "controller": True}]}
-    return make("Pod", name, metadata=owners, spec=spec, status={"phase": phase}, **more)
+    return make("Pod", name, metadata=OWNED, spec=spec, status={"phase": phase}, **more)
 
 
 def create(*objects):
@@ -38,6 +40,36 @@ def observe_change(before, after, cached=None):
     return Observation(changes=[Change("controller-manager-0", before, after, cached)])
 
 
+def make_stateful_set(replicas):
+    return make("StatefulSet", "web", spec={"replicas": replicas})
+
+
+def make_cron_job(*active):
+    return make("CronJob", "web", spec={"concurrencyPolicy": "Forbid"}, status={"active": [{"uid": uid} for uid in active]})
+
+
+def make_owned_job(name, *conditions):
+    return make("Job", name, metadata=OWNED, status={"conditions": [{"type": each, "status": "True"} for each in conditions]})
+
+
+def make_deleted_set(finalizer):
+    return make("ReplicaSet", "web", metadata={"finalizers": [finalizer]})
+
+
+def remove(observed, *objects, subresource=""):
+    """Add the removal of objects by a controller to an observation."""
+    observed.objects = [value for value in observed.objects if value not in objects]
+    observed.changes += [Change("controller-manager-0", value, None, subresource=subresource) for value in objects]
+    return observed
+
+
+def evict_one_of(*names):
+    ready = [make("Pod", name, status={"conditions": [{"type": "Ready", "status": "True"}]}) for name in names]
+    return remove(create(make("PodDisruptionBudget", "web", spec={"minAvailable": 1}), *ready), ready[0], subresource="eviction")
+
+
+CLAIM = make("PersistentVolumeClaim", "data")
+ORPHANING, WAITING = make_deleted_set("orphan"), make_deleted_set("foregroundDeletion")
 NODE = make("Node", "n", status={"allocatable": {"cpu": "1"}})
 PODS = make_pod("a", "n"), make_pod("b", "n")
 CASES = {
@@ -54,7 +86,25 @@ CASES = {
     "one_pod_per_ordinal": (observe_containers("web-0", "web-0"), observe_containers("web-0")),
     "bound_once": (observe_change(PODS[0], make_pod("a", "m")), observe_change(make_pod("a"), PODS[0])),
     "no_lost_write": (observe_change(PODS[0], None, make_pod("a", uid="earlier")), observe_change(PODS[0], None, PODS[0])),
+    "deleted_replacement": (observe_change(PODS[0], None, make_pod("a", uid="earlier")), observe_change(PODS[0], None)),
+    "deleted_claim": (
+        remove(create(make_stateful_set(1), make_stateful_set(2), CLAIM), CLAIM),
+        remove(create(make_stateful_set(2), make_stateful_set(1), CLAIM), CLAIM),
+    ),
+    "missing_pod": (create(make_stateful_set(2), PODS[0]), create(make_stateful_set(2), *PODS)),
+    "unexpected_job": (create(make_cron_job(), make_owned_job("a")), create(make_cron_job("a"), make_owned_job("a"))),
+    "concurrent_jobs": (
+        create(make_cron_job(), make_owned_job("a"), make_owned_job("b")),
+        create(make_cron_job(), make_owned_job("a", "Complete"), make_owned_job("b")),
+    ),
+    "exceeded_budget": (evict_one_of("a"), evict_one_of("a", "b")),
+    "deleted_orphan": (remove(create(ORPHANING, *PODS), ORPHANING, PODS[0]), remove(create(WAITING, *PODS), WAITING, PODS[0])),
+    "remaining_dependent": (remove(create(WAITING, *PODS), WAITING), remove(create(WAITING, *PODS), *PODS, WAITING)),
 }
+
+
+def test_each_hazard_of_the_model_has_a_check():
+    assert HAZARDS.keys() <= CHECKS.keys()
 
 
 @pytest.mark.parametrize("hazard", CHECKS)
