@@ -10,12 +10,13 @@ import time
 from collections.abc import Iterator
 from functools import partial
 
-from kubeproof.conformance.conform.real.component import Component
+from kubeproof.conformance.conform.real.client import MERGE_PATCH
+from kubeproof.conformance.conform.real.component import PREFERRED, Component
 from kubeproof.conformance.conform.real.control_plane import ControlPlane
 from kubeproof.conformance.conform.real.counterexample import RecordedStep
 from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite, get_version
 from kubeproof.conformance.conform.real.hazards import Observation
-from kubeproof.conformance.conform.real.requests import get_path
+from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes
@@ -213,12 +214,19 @@ class Attempt:
     def _wait_for_write(self, request: Request) -> HeldWrite:
         component = self._get_component(request.sender)
         account = _get_account(request)
+        if request.path.endswith("/binding"):
+            self._prefer(fields.at(request.body, "target", "name"))
         if (request.sender, request.controller) not in self._syncing:
             self._syncing.add((request.sender, request.controller))
             component.catch_up()
             # A sync of the Run begins with its step, so what the controller has decided on an earlier cache does not count.
             component.reject_outdated(account)
         return self._writes.wait_for_write(component, account, request)
+
+    def _prefer(self, node: str) -> None:
+        for each in self._client.require("GET", NODES.everywhere)["items"]:
+            labels = {PREFERRED: "" if fields.name(each) == node else None}
+            self._client.require("PATCH", NODES.path("", fields.name(each)), {"metadata": {"labels": labels}}, MERGE_PATCH)
 
     def _hold_in_flight(self, step: RecordedStep, later: list[RecordedStep]) -> None:
         """Keep the first delayed write of each sync. Its sender waits for the response before it sends the next one."""
@@ -253,7 +261,10 @@ class Attempt:
         self.close()
         self._plane.restore(self._limits)
         after = {get_path(value): value for value in self._client.list_objects()}
-        self._observed.lost += [value for path, value in (after | before).items() if before.get(path) != after.get(path)]
+        for path, value in (after | before).items():
+            old, new = (each.get(path) for each in (before, after))
+            if fields.at(old, "metadata", "uid") != fields.at(new, "metadata", "uid") or is_step(old, new):
+                self._observed.lost.append(value)
         for process in self._leaders.copy().values():
             self._start(process)
 

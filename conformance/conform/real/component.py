@@ -23,6 +23,11 @@ from kubeproof.impl.control_plane.names import SCHEDULER
 LEASE, RENEW_DEADLINE, RETRY_PERIOD = "1h", "50m", "1s"
 """A busy machine must not cost the leader its Lease. A takeover shortens the Lease instead."""
 QUIET_S = 0.02
+PREFERRED = "kubeproof/preferred"
+"""The label of the node that wins a tie. The scheduler of 1.34 breaks ties at random, and that of 1.36 always in the same way.
+
+In a Run each pod needs a whole node, so all feasible nodes tie.
+"""
 
 
 class Component:
@@ -57,12 +62,15 @@ class Component:
                 "leader-elect-renew-deadline": RENEW_DEADLINE,
                 "leader-elect-retry-period": RETRY_PERIOD,
             }
+        preference = {"weight": 1, "preference": {"matchExpressions": [{"key": PREFERRED, "operator": "Exists"}]}}
+        affinity = {"addedAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [preference]}}
         configuration = {
             "apiVersion": "kubescheduler.config.k8s.io/v1",
             "kind": "KubeSchedulerConfiguration",
             "clientConnection": {"kubeconfig": str(kubeconfig), "contentType": JSON},
             "leaderElection": {"leaseDuration": LEASE, "renewDeadline": RENEW_DEADLINE, "retryPeriod": RETRY_PERIOD},
             "podMaxBackoffSeconds": 1,
+            "profiles": [{"pluginConfig": [{"name": "NodeAffinity", "args": affinity}]}],
         }
         file = kubeconfig.with_suffix(".json")
         file.write_text(json.dumps(configuration))
@@ -113,6 +121,7 @@ class Component:
         """Fail a write without delivering it."""
         self.gate.waiting.remove(write)
         write.responses.put(REJECTED)
+        self.wait_until_idle()
 
     def reject_outdated(self, account: str | None = None) -> None:
         """Fail the writes that one controller, or any, has sent before its latest event. It then syncs again."""

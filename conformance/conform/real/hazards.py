@@ -188,9 +188,7 @@ def find_exceeded_budget(observed: Observation) -> str | None:
     for budget in observed.select("PodDisruptionBudget"):
         required = budget["spec"]["minAvailable"]
         if healthy < required:
-            return (
-                f"the eviction of {name_of(last.before)} leaves {healthy} healthy of the {required} required pods"
-            )
+            return f"the eviction of {name_of(last.before)} leaves {healthy} healthy of the {required} required pods"
     return None
 
 

@@ -70,7 +70,7 @@ def get_path(value: Object) -> str:
 
 
 def summarize(value: Object | None, *, with_status: bool) -> Object | None:
-    """Return the fields of an object on which the components of a Run act. A write that changes none of them is no step."""
+    """Return the fields of an object on which the components of a Run act."""
     if value is None:
         return None
     spec = value.get("spec") or {}
@@ -90,6 +90,11 @@ def summarize(value: Object | None, *, with_status: bool) -> Object | None:
         status = stored(value, "pod").value.get("status") or {}
         summary["status"] = status | {"lastScheduleTime": None, "disruptedPods": sorted(status.get("disruptedPods", ()))}
     return summary
+
+
+def is_step(before: Object | None, after: Object | None) -> bool:
+    """Whether a change of an object would be a step in a Run. Any other change is bookkeeping."""
+    return summarize(before, with_status=True) != summarize(after, with_status=True)
 
 
 class Names:

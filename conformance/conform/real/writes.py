@@ -18,6 +18,7 @@ from kubeproof.conformance.conform.real.requests import (
     Target,
     find_target,
     get_path,
+    is_step,
     summarize,
 )
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
@@ -117,7 +118,7 @@ class Writes:
         if response.code >= 500:
             raise Inconclusive(f"{write} has failed with {response.code}: {fields.at(response.body, 'message')}")
         if not expected.changed:
-            if summarize(after, with_status=True) != summarize(before, with_status=True):
+            if is_step(before, after):
                 raise Refuted(f"{write} takes effect, although it has none in the Run")
         elif response.code >= 400:
             # The model has no versions for writes that are no steps. Without those, there might be no conflict.
@@ -141,7 +142,7 @@ class Writes:
     def wait_for_write(self, component: Component, account: str, expected: Request) -> HeldWrite:
         """Return the write of a controller that corresponds to one of the Run.
 
-        Its other writes are rejected, and so it syncs again. That is how a scheduler gets to break a tie differently.
+        Its bookkeeping passes. Its other writes are rejected, and so it syncs again.
         """
         others: dict[str, None] = {}
 
@@ -152,7 +153,8 @@ class Writes:
                 if not self._find_mismatch(expected, write):
                     component.gate.waiting.remove(write)
                     return write
-            for write in waiting:
+            # The scheduler retries pods in the order of their failures, and the first one gets the preferred node.
+            for write in sorted(waiting, key=lambda write: write.target != self._find_real_target(expected)):
                 if not self._pass_bookkeeping(component, write):
                     others[self._find_mismatch(expected, write)] = None
                     component.reject(write)
@@ -196,10 +198,7 @@ class Writes:
         return True
 
     def _is_bookkeeping(self, write: HeldWrite) -> bool:
-        if write.target.verb != UPDATE:
-            return False
-        current = self._client.find(write.target.path)
-        return summarize(self._predict(write), with_status=True) == summarize(current, with_status=True)
+        return write.target.verb == UPDATE and not is_step(self._client.find(write.target.path), self._predict(write))
 
     def _predict(self, write: HeldWrite) -> Object | None:
         """Return the object after an update, from a dry run."""
