@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_healthy,
     labels,
     name,
+    namespace,
     pods_of,
     selects,
     template_of,
@@ -143,7 +144,16 @@ def available_pods_are_counted(write: Write, history: History) -> Finding:
         return True
     pods = history.controlled_versions("pods", owner)
     most = len({uid(pod) for pod in pods if is_available(pod, version, history.now + history.skew_s)})
+    if count > most and _has_predecessor(write, history):
+        # After a conflict, updateReplicaSetStatus writes the same status to whichever object has the name.
+        return None
     return expect(count <= most, f"at most {most} availableReplicas", count)
+
+
+def _has_predecessor(write: Write, history: History) -> bool:
+    """Whether a cache may still have another object of the same name."""
+    namesakes = (state.get(write.kind, name(write.value), namespace(write.value)) for state in history.recent(write.kind))
+    return any(found and uid(found) != uid(write.value) for found in namesakes)
 
 
 @converged("pods", *SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")

@@ -107,6 +107,16 @@ def test_a_pod_is_available_after_min_ready_seconds(cluster, wait_s, expected):
     assert [*cluster.update(REPLICATOR, web, status={"availableReplicas": 1})] == expected
 
 
+@pytest.mark.parametrize(("is_cached", "expected"), [(True, []), (False, ["available_pods_are_counted"])])
+def test_a_replica_set_may_get_the_status_of_its_cached_predecessor(cluster, is_cached, expected):
+    former = cluster.put("replicasets", "web", metadata={"uid": "replicasets/former"}, spec={"replicas": 1})
+    cluster.write("admin", "replicasets", former, None)
+    web = cluster.put("replicasets", "web", spec={"replicas": 1})
+    if not is_cached:
+        cluster.settle()
+    assert [*cluster.update(REPLICATOR, web, status={"availableReplicas": 1})] == expected
+
+
 def test_a_replica_set_may_stay_short_only_if_it_reports_a_failure(cluster):
     web = cluster.put("replicasets", "web", spec={"replicas": 1})
     assert cluster.converge() == {"replicas_are_reached": "expected 1 active pods, got 0"}
