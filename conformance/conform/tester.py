@@ -12,7 +12,7 @@ from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.groups import describe_write
 from kubeproof.conformance.operators.harness.inputs import Operator
-from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, RuleViolation, State
+from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.oracles import Finding, ending_of, happened, invariant, of_rules
 from kubeproof.conformance.operators.tester import Comparison, InvariantJudge, Outcome, Task, Tester
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -39,12 +39,11 @@ class ComponentTester(Tester):
         record = harness.run(task.test, judge)
         judge.check_states(record)
         refinement = check_refinement(harness.objects, record.writes, operator.replaces)
-        violated = {name: RuleViolation(step, sentence) for name, (step, sentence) in refinement.violated.items()}
         record = record._replace(
             timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)),
             checked_rules=record.checked_rules | refinement.checked,
             unchecked_rules={**record.unchecked_rules, **refinement.unchecked},
-            violated_rules={**record.violated_rules, **violated},
+            violated_rules={**record.violated_rules, **refinement.violated},
         )
         return Outcome(record, judge.broken)
 
