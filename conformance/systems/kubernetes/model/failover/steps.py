@@ -21,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.components import C
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, collector_of
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, effect_of
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
-    CLAIMS,
     CLOCKS,
     OUTAGES,
     Item,
@@ -55,7 +54,6 @@ DISCONNECT, RECONNECT = "disconnect", "reconnect"
 TICK = "scheduled time"
 SCHEDULED_TIMES = 2
 A_USER = Task(USER)
-ALL_AWAITED = frozenset((*OWNERS, "pods", CLAIMS))
 COLLECTOR_OF_OWNER = Task(collector_of("replicasets"), NAME)
 
 
@@ -107,6 +105,7 @@ class Steps:
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._at_first = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._at_last
         self._fresh, self._wishes = cache(self._fresh_outcomes), cache(self._paid)
+        self._awaited = cache(self.syncs.find_awaited)
 
     def first_objects(self) -> Items:
         """Return the nodes and the workload, whose pods may run already."""
@@ -253,7 +252,7 @@ class Steps:
             effect = self.syncs.sent(state.items, delay.items[0])
             goes_on = delay.items[1:] and effect.exchanges[0].served.code < 400
             rest = delay._replace(items=delay.items[1:]) if goes_on else None
-            yield from self.with_misses(state, move(ARRIVE, without, effect), ALL_AWAITED, rest)
+            yield from self.with_misses(state, move(ARRIVE, without, effect), self._awaited(delay.task.kind), rest)
         elif delay.holder in (CURRENT, FORMER):
             for sync in self.syncs.stale(state.items, delay.task, delay.collection, delay.items):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.

@@ -17,7 +17,16 @@ from kubeproof.conformance.systems.kubernetes.model.failover.components import O
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS, OWNERS, collector_of
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask, Dialogue
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange, applied, effect_of
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, CONTAINERS, OUTAGES, TOKEN, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    BUDGETS,
+    CLAIMS,
+    CONTAINERS,
+    NOT_STORED,
+    OUTAGES,
+    TOKEN,
+    Item,
+    Items,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
@@ -45,6 +54,7 @@ REMOVAL_SYNCS = 2
 """A kubelet may report the status of a terminating pod before it stops its containers and deletes it."""
 FIRST_NEW = 500
 """The numbers of the pods that a step creates begin here, until the state is renamed."""
+ALL_CACHED = frozenset([collection for owner in OWNERS.values() for collection in owner.collections])
 
 
 class Task(NamedTuple):
@@ -111,6 +121,11 @@ class Syncs:
         if kind == EVICTION:
             return taint_eviction(bugs)
         return {RELEASE: JOB, CLAIM_PROTECTION: volume_protection.CLAIM_PROTECTION}[kind]
+
+    def find_awaited(self, kind: str) -> frozenset[str]:
+        """Return the collections whose writes the controller of a kind observes before it syncs the same key again."""
+        expects = self.make_controller(kind).expects if kind in OWNERS else None
+        return ALL_CACHED if expects is None else frozenset([each.plural for each in expects])
 
     def sent(self, items: Items, request: Item) -> Effect:
         """Return the effect of a single request."""
@@ -302,7 +317,7 @@ def _workload_tasks(items: Items) -> Iterator[Task]:
 
 def _find_garbage(items: Items) -> Iterator[Item]:
     """Yield the objects that concern the garbage collector: an owner that is being deleted, and what has no live owner."""
-    alive = {each.uid for each in items if collector_of(each.collection) not in COLLECTORS or not is_deleted(each.value)}
+    alive = {each.uid for each in items if each.collection not in NOT_STORED and not is_deleted(each.value)}
     for item in items:
         is_deleted_owner = item.collection == "replicasets" and item.uid not in alive
         if is_deleted_owner or (item.owner and item.owner not in alive):

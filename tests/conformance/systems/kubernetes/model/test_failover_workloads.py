@@ -41,7 +41,11 @@ def explored(**settings: Any) -> WholeExploration:
     ("guarantee", "bug", "settings"),
     [
         ("bound_once", "bound_pods_bound_again", {"fault": "pause"}),
-        ("no_lost_write", "uid_of_deletion_ignored", {"fault": "pause", "workload": "statefulset", "deletions": 1}),
+        (
+            "no_lost_write",
+            "uid_of_deletion_ignored",
+            {"fault": "pause", "workload": "statefulset", "deletions": 1, "fixes": "deletes_with_uid"},
+        ),
         ("one_pod_per_ordinal", "evicted_pods_forgotten", {"fault": "node", "workload": "statefulset"}),
         ("no_lost_pod", "containers_forgotten", {"fault": "restore", "workload": "statefulset"}),
     ],
