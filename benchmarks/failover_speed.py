@@ -1,20 +1,23 @@
 """Measures `kubeproof explore failover`, each case in a process of its own.
 
-`python benchmarks/failover_speed.py` takes the small cases. With arguments such as `job,pause`, it explores these workloads and
-faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up to minutes each; `all` stands for every combination.
+`python benchmarks/failover_speed.py` takes the small cases, and the argument `table` measures `--all`. With arguments such as
+`job,pause`, it explores these workloads and faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up to minutes
+each; `all` stands for each fault of the four plain workloads.
 """
 
 from __future__ import annotations
 
 import json
 import os
+import resource
 import subprocess
 import sys
+import time
 from itertools import product
 
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NAMES
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 
+LARGE = ("replicaset", "deployment", "statefulset", "job")
 SMALL = ("", "replicas=2 fault=pause", "workload=job replicas=2 fault=pause", "workload=deployment replicas=2 fault=pause")
 
 
@@ -32,8 +35,30 @@ def measure(settings: str) -> str:
     return f"{settings or 'default':60} {result['verdict']:8} {result['distinct']:9,} states {cost}  {hazards}"
 
 
-if __name__ == "__main__":
-    pairs = product(WORKLOADS, NAMES) if sys.argv[1:] == ["all"] else [each.split(",") for each in sys.argv[1:]]
+def measure_table() -> str:
+    """Return the number of cells and of their states, and the time that `--all` takes on two processors."""
+    command = [sys.executable, "-m", "kubeproof", "explore", "failover", "--all", "--json", "--threads", "2"]
+    start = time.perf_counter()
+    output = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
+    seconds = time.perf_counter() - start
+    used = resource.getrusage(resource.RUSAGE_CHILDREN)
+    states = [json.loads(line)["distinct"] for line in output.splitlines()]
+    cost = (
+        f"{used.ru_utime + used.ru_stime:.0f} s of processor time, {seconds:.0f} s in all, {used.ru_maxrss >> 10:,} MB a process"
+    )
+    return f"--all: {len(states)} cells, {sum(states):,} states, {cost}"
+
+
+def main(arguments: list[str]) -> None:
+    """Print the measurements that the arguments select."""
+    if arguments == ["table"]:
+        print(measure_table())
+        return
+    pairs = product(LARGE, NAMES) if arguments == ["all"] else [each.split(",") for each in arguments]
     large = [f"workload={workload} fault={fault} nodes=3 replicas=3" for workload, fault in pairs]
     for case in large or SMALL:
         print(measure(case), flush=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,83 @@
+"""`kubeproof explore failover --all`: the table, its JSON, and the copy of it in the manual."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.report.failover_table import assign_letters
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from tests import commands
+
+PAGE = Path(__file__).parents[3] / "docs" / "failover.md"
+SMALL = "--set", "workload=replicaset", "deletions=0"
+
+
+def explore_all(folder, *options):
+    return commands.run(["explore", "failover", "--all", "--out", str(folder), *options])
+
+
+def printed_rows(output):
+    return [line.split() for line in output.partition("\n\n")[0].splitlines()]
+
+
+def documented_rows():
+    table = re.search(r"^\| workload \|.*?\n\n", PAGE.read_text(), re.MULTILINE | re.DOTALL)[0]
+    head, _, *rows = [re.findall(r"[\w-]+", line) for line in table.strip().splitlines()]
+    return [head, *rows]
+
+
+def test_the_table_has_the_row_of_the_manual_and_explains_its_letters(tmp_path):
+    done = explore_all(tmp_path, "--set", "workload=replicaset")
+    assert done.returncode == 0
+    assert printed_rows(done.stdout) == documented_rows()[:2]
+    assert re.search(r"^A +more_pods +There are more pods", done.stdout, re.MULTILINE)
+    assert "miscounted_job" not in done.stdout
+
+
+def test_the_manual_explains_each_letter():
+    documented = re.findall(r"^\| ([A-Z]) \| `(\w+)` \|", PAGE.read_text(), re.MULTILINE)
+    assert {hazard: letter for letter, hazard in documented} == assign_letters(HAZARDS)
+
+
+@pytest.mark.slow
+def test_the_manual_has_the_whole_table(tmp_path, monkeypatch):
+    monkeypatch.setattr(commands, "TIMEOUT_S", 900)
+    done = explore_all(tmp_path)
+    assert (done.returncode, printed_rows(done.stdout)) == (0, documented_rows())
+
+
+def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "--json", "--forbid", "outage")
+    results = {each["fault"]: each for each in map(json.loads, done.stdout.splitlines())}
+    assert (done.returncode, len(results)) == (1, 9)
+    assert [fault for fault, each in results.items() if each["verdict"] != "holds"] == ["restore"]
+    assert (results["pause"]["subject"], results["pause"]["workload"]) == (
+        "failover workload=replicaset fault=pause",
+        "replicaset",
+    )
+
+
+def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "fault=pause", "--time-limit", "0")
+    assert (done.returncode, printed_rows(done.stdout)[1]) == (2, ["replicaset", "unknown"])
+    assert "UNKNOWN   failover workload=replicaset fault=pause: " in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        (["register"], "expected a scenario of the system failover"),
+        (["failover", "failover-job"], "expected one SCENARIO"),
+        (["failover", "--walks", "1"], "with --all"),
+        (["failover", "--forbid", "more_pod"], "more_pods"),
+        (["failover", "--set", "workload=pod"], "replicaset"),
+    ],
+)
+def test_what_has_no_table_is_refused(arguments, problem):
+    done = commands.run(["explore", "--all", *arguments])
+    assert done.returncode == 3
+    assert problem in done.stderr
