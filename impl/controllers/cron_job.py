@@ -86,13 +86,13 @@ def _zone(time_zones: TimeZones, cron_job: Object) -> Generator[Report, Any, tzi
 
 def _observe(cron_job: Object, jobs: list[Object]) -> Changing:
     """Take Jobs that have ended or are gone from the list of active ones, and note the last success."""
-    for job in jobs:
-        if not is_finished(job) and not _is_active(cron_job, job):
+    for each in jobs:
+        if not is_finished(each) and not _is_active(cron_job, each):
             present = yield from sent(get(CRON_JOBS.path(*key_of(cron_job))))
-            if _is_active(present, job):
+            if _is_active(present, each):
                 cron_job = present  # The cache was stale.
             else:
-                message = f"Saw a job that the controller did not create or forgot: {job['metadata']['name']}"
+                message = f"Saw a job that the controller did not create or forgot: {each['metadata']['name']}"
                 yield Report(cron_job, "UnexpectedJob", message, WARNING)
     own = {each["metadata"]["uid"]: each for each in jobs}
     active = []
