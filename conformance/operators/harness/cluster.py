@@ -213,7 +213,7 @@ class Cluster:
 
     def stay_awake(self, seconds: float) -> None:
         """Let so much time pass although only periodic controllers have timers."""
-        self._awake_until = self.now + seconds
+        self._awake_until = max(self._awake_until, self.now + seconds)
 
     def rest_of_rollout_second(self) -> float:
         """What remains of the second in which the operator has changed a pod template.
@@ -237,9 +237,13 @@ class Cluster:
         """Send a heartbeat for each node that is not lost. Those of the kubelets come only when their clock jumps."""
         renewal = {"spec": {"renewTime": micro_timestamp(self.wall.read())}}
         for machine in self.machines:
-            if not machine.is_cut_off:
-                request = merge(requests.LEASES.path(LEASE_NAMESPACE, machine.name), renewal)
-                self.begin(request, Origin(f"kubelet/{machine.name}", "patch"))
+            if machine.is_cut_off:
+                continue
+            request = merge(requests.LEASES.path(LEASE_NAMESPACE, machine.name), renewal)
+            self.begin(request, Origin(f"kubelet/{machine.name}", "patch"))
+            node = self.objects.get(Key("nodes", "", machine.name))
+            if node and not has(node, "Ready"):
+                self.stay_awake(machine.lease_s / 4)  # At its next own heartbeat, the kubelet corrects the status.
 
     def has_unnoticed_loss(self) -> bool:
         """Whether a lost node is still shown as ready."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, STALE_MAX, LockStep
 from kubeproof.conformance.operators.harness.replica import Replica
+from kubeproof.conformance.operators.harness.server import LEASES
 
 EVENTS_MAX, WRITES_PER_EVENT = 40, 8
 """Two leaders with different caches undo each other for ever, so the former one gets so many events, and writes for each."""
@@ -28,6 +29,8 @@ async def overlap(lock_step: LockStep, replica: Replica, lagging: str, timer_s: 
     time to act on each: together they would race with its workers.
     """
     missed = lock_step.list_held(replica)
+    # The heartbeats of nodes are not held, since the load of the machine would decide whether it takes them for lost.
+    replica.held = {stream.resource for stream in replica.endpoint.streams} - {LEASES}
     replica.resume()
     lock_step.disturb()
     await _let_act(lock_step, 0)
