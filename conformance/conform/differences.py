@@ -6,21 +6,24 @@ Only what is written counts, not in which order or in which step: controllers wo
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite
 from kubeproof.conformance.operators.observation import Observer, subject_of
-from kubeproof.conformance.operators.states import Fields, RandomNames, shown
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, node_of
+from kubeproof.conformance.operators.states import Fields, Normaliser, Path, RandomNames, Value, is_derived, shown
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, node_of
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 
 OF_STATUS = "status: "
 """Starts each sentence that is only about a status."""
 IGNORED = re.compile(r"\.message$|Time$|terminatingReplicas|nominatedNodeName|^metadata\.deletion")
 """Messages are for people, and times follow from the clock. Of the releases, only 1.35 and later write terminatingReplicas, and
 nominate a node for a pod that waits for its volumes."""
+Statuses = Counter[tuple[Path, Value]]
 
 
 class _Act(NamedTuple):
@@ -31,10 +34,10 @@ class _Act(NamedTuple):
 
 
 class _Writes(NamedTuple):
-    """The acts of a component, and the status that it has left in each object."""
+    """The acts of a component, and the fields of the statuses that it has left. Objects with generated names share theirs."""
 
     acts: Counter[_Act]
-    statuses: Mapping[str, Fields]
+    statuses: Mapping[str, Statuses]
 
 
 def differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
@@ -54,41 +57,61 @@ def _compare_acts(real: Counter[_Act], reference: Counter[_Act]) -> Iterator[str
             yield f"the component {act.verb} {act.target} {how} often than the reference"
 
 
-def _compare_statuses(real: Mapping[str, Fields], reference: Mapping[str, Fields]) -> Iterator[str]:
+def _compare_statuses(real: Mapping[str, Statuses], reference: Mapping[str, Statuses]) -> Iterator[str]:
     """The states in between depend on which events were batched, so only the last one is compared."""
     for target in sorted(real.keys() & reference.keys()):
-        paths = {path for path, _ in real[target].items() ^ reference[target].items()}
+        paths = {path for (path, _), _ in real[target].items() ^ reference[target].items()}
         if paths:
             yield f"{OF_STATUS}{target} ends with another {listed(sorted(map(shown, paths)))} than in the reference"
 
 
 def _summarize(record: Record, setup: Mapping[Key, Object]) -> _Writes:
     observer = Observer(RandomNames(), "")
-    normaliser = observer.normaliser
-    for value in setup.values():
-        if value["metadata"].get("namespace") or value["kind"] in ("Node", "PersistentVolume"):
-            normaliser.observe(value)
+    for key, value in setup.items():
+        if not key.resource.endswith(".k8s.io"):  # No write refers to the hundreds of roles.
+            observer.normaliser.observe(value)
     for write in record.writes:
         observer.follow(write)
+    return _Writes(_count_acts(record, observer.normaliser), _collect_statuses(record, observer.normaliser))
+
+
+def _count_acts(record: Record, normaliser: Normaliser) -> Counter[_Act]:
     acts = Counter[_Act]()
-    reported: set[Key] = set()
     for write in record.writes:
         if not write.replica:
             continue
         target = _name_target(write, normaliser.name(subject_of(write)))
-        if verb := _find_verb(write):
+        verb = _find_verb(write)
+        if verb == "deletes" and is_derived(subject_of(write)):
+            acts[_Act(verb, target)] = 1  # Its controller creates it again, as often as it wins the race with the collector.
+        elif verb:
             acts[_Act(verb, target)] += 1
         elif write.old and write.new:
-            if write.old.get("status") != write.new.get("status"):
-                reported.add(write.key)
             old, new = (_filter(normaliser.fields(value | {"status": None})) for value in (write.old, write.new))
-            fields = {shown(path[:3] if "[" not in "".join(path[:3]) else path[:2]) for path, _ in old.items() ^ new.items()}
+            fields = {_name_field(path) for path, _ in old.items() ^ new.items()}
             acts.update(_Act("changes", f"{field} of {target}") for field in fields)
-    final = {write.key: write.new for write in record.writes if write.key in reported}
-    # A pod's status is its kubelet's.
-    values = [value for value in final.values() if value and value["kind"] != "Pod"]
-    statuses = {normaliser.name(value): _filter(normaliser.fields(value | {"spec": None})) for value in values}
-    return _Writes(acts, {name: _keep_status(fields) for name, fields in statuses.items()})
+    return acts
+
+
+def _collect_statuses(record: Record, normaliser: Normaliser) -> Mapping[str, Statuses]:
+    """Return the last status of each object in which the component has written one. That of a pod is its kubelet's."""
+    reported = {write.key for write in record.writes if write.replica and at(write.old, "status") != at(write.new, "status")}
+    final = {write.key: write.new for write in record.writes if write.key in reported and write.key.resource != "pods"}
+    statuses = defaultdict[str, Statuses](Counter)
+    for value in filter(None, final.values()):
+        fields = _filter(normaliser.fields(value | {"spec": None}))
+        statuses[_mask_minutes(normaliser.name(value))].update(_keep_status(fields).items())
+    return statuses
+
+
+def _name_field(path: Path) -> str:
+    """Return the start of a path, without the items of lists, which may have generated names."""
+    return shown(tuple(takewhile(lambda key: not key.startswith("["), path[:3])))
+
+
+def _mask_minutes(name: str) -> str:
+    """The name of a CronJob's Job ends with its scheduled time in minutes."""
+    return re.sub(r"-\d{8}\b", "-*", name)
 
 
 def _find_verb(write: RecordedWrite) -> str:
@@ -105,10 +128,9 @@ def _find_verb(write: RecordedWrite) -> str:
 
 def _name_target(write: RecordedWrite, name: str) -> str:
     """A scheduler may choose any of several pods with the same priority, to bind or to preempt, as it may choose any node."""
-    if write.controller == "kube-scheduler" and write.key.resource == "pods":
+    if write.controller == SCHEDULER and write.key.resource == "pods":
         return f"a pod with priority {subject_of(write)['spec'].get('priority', 0)}"
-    # The name of a CronJob's Job ends with its scheduled time in minutes.
-    return re.sub(r"-\d{8}\b", "-*", name)
+    return _mask_minutes(name)
 
 
 def _filter(fields: Fields) -> Fields:
