@@ -14,6 +14,8 @@ PREFIX_MAX, SUFFIX = 58, 5
 """The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
 TIME = re.compile(r"\d{8}[-t]?\d{2,}|(?<=-)\d{8}(?=$|-\*$)")
 """A time in a name, in seconds or minutes since 1970, or like 20300131-1200."""
+TEMPLATE_HASHES = ("pod-template-hash", "controller-revision-hash", "controller.kubernetes.io/hash")
+"""The labels with the hash in the name of a ReplicaSet or a ControllerRevision. It differs between releases."""
 
 
 class Points:
@@ -34,8 +36,9 @@ class Points:
         self.kinds[key.resource] = write.value.get("kind", key.resource)
         is_generated = prefix and key.name[:-SUFFIX] == prefix
         name = f"{prefix}*" if is_generated else key.name
-        if template := (metadata.get("labels") or {}).get("pod-template-hash"):
-            name = name.replace(f"-{template}", "-*")
+        for label in TEMPLATE_HASHES:
+            if template := (metadata.get("labels") or {}).get(label):
+                name = name.replace(f"-{template}", "-*")
         name = "/".join(filter(None, (key.namespace, TIME.sub("*", name))))
         return self._numbered(Point(step, verb, "/".join(filter(None, (key.resource, subresource))), name, 0))
 
