@@ -27,6 +27,7 @@ from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.controllers import DEFAULT
+from kubeproof.impl.scheduler.configuration import Configuration
 
 REFERENCE = "kubeproof-reference"
 """The first word of its command. The others are what it runs, as in `Operator.replaces`, and optionally STALE_LISTS."""
@@ -201,6 +202,8 @@ def _select_components(names: Collection[str], root_ca: str) -> list[Master]:
     """Return the scheduler if it is named, and a controller manager with the named controllers if there are any."""
     wanted = {flag_name for name in names for flag_name in find_flag_names(name)}
     options = DEFAULT._replace(root_ca=root_ca, time_zones=ZoneInfo)
-    components = master(cloud_of(()), Random(0).choice, options=options, is_complete=True, without=ACCOUNTS.keys() - wanted)
+    configuration = Configuration(is_concurrent=True)
+    others = ACCOUNTS.keys() - wanted
+    components = master(cloud_of(()), Random(0).choice, configuration, options=options, is_complete=True, without=others)
     is_selected = {CONTROLLER_MANAGER: bool(wanted), SCHEDULER: SCHEDULER in names}
     return [component for component in components if is_selected.get(component.lease)]
