@@ -43,9 +43,7 @@ def measure_table() -> str:
     seconds = time.perf_counter() - start
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     states = [json.loads(line)["distinct"] for line in output.splitlines()]
-    cost = (
-        f"{used.ru_utime + used.ru_stime:.0f} s of processor time, {seconds:.0f} s in all, {used.ru_maxrss >> 10:,} MB a process"
-    )
+    cost = f"{used.ru_utime + used.ru_stime:.0f} s of processor time, {seconds:.0f} s in all"
     return f"--all: {len(states)} cells, {sum(states):,} states, {cost}"
 
 

@@ -7,4 +7,4 @@ expected: violated
 property: concurrent_jobs
 bug: {reference: "k/k#93370", control: {fault: none}}
 distinct:
-  - {size: {}, states: 64}
+  - {size: {}, states: 91}

@@ -7,4 +7,4 @@ expected: violated
 property: deleted_claim
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 278}
+  - {size: {}, states: 339}

@@ -8,4 +8,4 @@ expected: violated
 property: deleted_replacement
 bug: {control: {fixes: deletes_with_uid}}
 distinct:
-  - {size: {}, states: 309}
+  - {size: {}, states: 367}

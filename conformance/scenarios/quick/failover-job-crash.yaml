@@ -1,7 +1,8 @@
 # The controller manager crashes between any two of the writes that count a pod of a Job.
+# The specification needs a controller that waits for its own writes: see failover-repeated-work.
 system: failover
-options: {workload: job, fault: crash}
+options: {workload: job, fault: crash, fixes: awaits_own_writes}
 expected: holds
 refines: [job, kubelets, scheduling]
 distinct:
-  - {size: {}, states: 76}
+  - {size: {}, states: 57}

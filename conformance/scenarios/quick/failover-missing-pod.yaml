@@ -7,4 +7,4 @@ expected: violated
 property: missing_pod
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 115}
+  - {size: {}, states: 168}

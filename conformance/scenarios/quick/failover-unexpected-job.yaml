@@ -7,4 +7,4 @@ expected: violated
 property: unexpected_job
 bug: {reference: "k/k#136918", control: {fixes: adopts_existing_jobs}}
 distinct:
-  - {size: {}, states: 7}
+  - {size: {}, states: 9}

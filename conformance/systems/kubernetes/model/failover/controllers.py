@@ -10,7 +10,7 @@ from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.cron_job import cron_job
-from kubeproof.impl.controllers.deployment import DEPLOYMENT
+from kubeproof.impl.controllers.deployment import deployment
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB
@@ -31,10 +31,10 @@ class Owner(NamedTuple):
 
 
 OWNERS: Mapping[str, Owner] = {
-    "replicasets": Owner(lambda bugs, _: replica_set(bugs), ("replicasets", "pods")),
-    "deployments": Owner(lambda *_: DEPLOYMENT, ("deployments", "replicasets")),
+    "replicasets": Owner(lambda bugs, fixes: fixes.apply(replica_set(bugs)), ("replicasets", "pods")),
+    "deployments": Owner(lambda _, fixes: deployment(fixes), ("deployments", "replicasets")),
     "statefulsets": Owner(stateful_set, ("statefulsets", "pods", "controllerrevisions", CLAIMS)),
-    "jobs": Owner(lambda *_: JOB, ("jobs", "pods")),
+    "jobs": Owner(lambda _, fixes: fixes.apply(JOB), ("jobs", "pods")),
     # A scheduled time is a step of its own.
     "cronjobs": Owner(lambda _, fixes: cron_job(DEFAULT.time_zones, fixes), ("cronjobs", "jobs"), has_timeouts=False),
     # A watch lags for less than the two minutes after which this controller forgets an eviction.

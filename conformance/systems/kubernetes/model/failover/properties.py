@@ -102,6 +102,10 @@ HAZARDS = {
         "An owner that is deleted in the foreground is removed before one of its pods.",
         "waiting for the pods as well as for their owner: `kubectl wait --for=delete pod --selector ...`",
     ),
+    "repeated_work": Hazard(
+        "A Job has an active pod, although its status has all its completions.",
+        "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of Kubernetes 1.36",
+    ),
 }
 PREVENTIONS = {name: each.prevention for name, each in HAZARDS.items()}
 CONVERGES, KEEPS_WRITES = "no_lost_pod", "no_lost_write"
@@ -125,6 +129,7 @@ class Facts(NamedTuple):
     pod_runs_twice: bool
     name_runs_twice: bool
     succeeded: int
+    repeats_work: bool
     has_converged: bool
 
 
@@ -206,6 +211,8 @@ class Properties:
         workload = self._workload
         if workload.resource == STATEFUL_SETS:
             yield "deleted_replacement", lambda state: REPLACEMENT_DELETED in state.marks
+        if isinstance(workload, Job):
+            yield "repeated_work", lambda state: self._facts(state.items).repeats_work
         match workload:
             case StatefulSetWithClaims():
                 yield "deleted_claim", self._has_deleted_claim
@@ -247,6 +254,7 @@ class Properties:
             pod_runs_twice=_repeats([each.uid for each in running]),
             name_runs_twice=_repeats([each.name for each in running]),
             succeeded=sum([each.value["status"].get("succeeded", 0) for each in of(items, "jobs")]),
+            repeats_work=any(_has_all_completions(owner) for owner, _ in _active(items) if owner.collection == "jobs"),
             has_converged=self._workload.has_converged(items) and not of(items, OUTAGES),
         )
 
@@ -264,6 +272,12 @@ class Properties:
 
 def _negate(condition: Callable[[State], bool]) -> Callable[[State], bool]:
     return lambda state: not condition(state)
+
+
+def _has_all_completions(job: Item) -> bool:
+    status = job.value["status"]
+    uncounted = status.get("uncountedTerminatedPods", {}).get("succeeded", ())
+    return bool(status.get("succeeded", 0) + len(uncounted) >= job.value["spec"]["completions"])
 
 
 def _unfinished_jobs(items: Items) -> list[str]:

@@ -25,6 +25,7 @@ CAUSES = {
     "exceeded_budget": "controller-manager-0, with a stale cache of pods, updates the status of PodDisruptionBudget web",
     "deleted_orphan": "the garbage collector in controller-manager-0 deletes pod web-1",
     "remaining_dependent": "with a stale cache of pods, removes ReplicaSet web",
+    "repeated_work": "with a stale cache of Jobs, creates pod web-2",
 }
 
 

@@ -31,7 +31,12 @@ def reasons(*specifications: str, **settings: Any) -> set[str]:
         ("kubelets", "evicted_pods_forgotten", {"fault": "node", "delays": 0}, "runs"),
         ("kubelets", "bound_pods_bound_again", {"fault": "pause"}, "bind.not_bound"),
         ("replica_set", "own_writes_not_awaited", {"nodes": 1}, "sees"),
-        ("job", "own_writes_not_awaited", {"workload": "job", "nodes": 1}, "create.below_parallelism"),
+        (
+            "job",
+            "own_writes_not_awaited",
+            {"workload": "job", "nodes": 1, "fixes": "awaits_own_writes"},
+            "create.below_parallelism",
+        ),
     ],
 )
 def test_a_bug_is_rejected(specification: str, bug: str, settings: dict[str, Any], reason: str) -> None:
@@ -58,7 +63,7 @@ def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch)
         (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
         (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
         (("replica_set", "scheduling"), {"fault": "node"}),
-        (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2}),
+        (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2, "fixes": "awaits_own_writes"}),
         (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
         (("kubelets", "scheduling"), {"workload": "cronjob"}),
         (("kubelets", "scheduling"), {"workload": "disruption-budget"}),
