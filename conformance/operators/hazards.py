@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple, get_args
 
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
 
-Condition = Literal["former-leader", "stale-cache", "restart", "error", "always"]
+Condition = Literal["former-leader", "stale-cache", "restart", "stale-restart", "error", "always"]
 CONDITIONS: tuple[Condition, ...] = get_args(Condition)
 OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
     "kill-before": ("restart",),
@@ -19,7 +19,7 @@ OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
     "lag": ("stale-cache",),
     "hold": ("stale-cache",),
     "expire": ("stale-cache",),
-    "stale-restart": ("stale-cache", "restart"),
+    "stale-restart": ("stale-restart", "stale-cache", "restart"),
     # The successor starts without the memory of its predecessor, whose cache is as old as the pause.
     "pause": ("former-leader", "stale-cache", "restart"),
     "freeze": ("former-leader", "stale-cache", "restart"),
