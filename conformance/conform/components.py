@@ -24,7 +24,13 @@ DEFAULTS = {
     "--leader-elect-renew-deadline": "1000s",
     "--leader-elect-retry-period": "300s",
 }
-OF_CONTROLLERS: dict[str, dict[str, str]] = {}
+OF_CONTROLLERS = {
+    "node-lifecycle-controller": {
+        "--node-monitor-grace-period": "3s",
+        "--node-monitor-period": "500ms",
+        "--node-eviction-rate": "10",  # by default a taint waits for 10 s after all nodes have seemed unreachable
+    }
+}
 """Further defaults, which shorten the timers of some controllers."""
 BATCHING = {"job-controller": 1.1, names.SCHEDULER: 1.1}
 """The Job controller acts a second after a change of a pod (SyncJobBatchPeriod), the scheduler a second after a failure."""

@@ -1,2 +1,52 @@
 # The rules and specifications that a release violates in any plan, in the form of a plan's `hazards`.
-hazards: {}
+# Kubernetes has no fencing: a former leader acts on its caches until it fails to renew its Lease.
+hazards:
+  # ReplicaSets and Deployments
+  replicas_not_exceeded: &surplus_pod
+    when: [former-leader]
+    effect: A former leader creates a pod that its successor has created, too.
+    see: failover.md
+  replica_set: *surplus_pod
+  surge_is_kept: &surge
+    when: [former-leader]
+    effect: A former leader enlarges a ReplicaSet by the cached sizes of the others, beyond maxSurge.
+    see: failover.md
+  surge: *surge
+  old_pods_go_when_spare: &unavailable
+    when: [former-leader]
+    effect: A former leader shrinks a ReplicaSet by the cached availability of the others, beyond maxUnavailable.
+    see: failover.md
+  availability: *unavailable
+
+  # StatefulSets
+  stateful_set:
+    when: [former-leader]
+    effect: A former leader deletes a pod that is wanted, since it caches earlier replicas or a predecessor of the same name.
+    see: failover.md
+  ordinals_are_complete:
+    when: [former-leader]
+    effect: A pod that a former leader has deleted with its claim is not created again.
+
+  # Jobs
+  job:
+    when: [former-leader]
+    effect: A former leader creates a pod for work that is done, or counts a success twice.
+    see: findings/jobs-after-a-failover.md
+  parallelism_is_kept:
+    when: [former-leader]
+    effect: A former leader creates a pod of a Job although one of its successor runs.
+  completions_not_exceeded:
+    when: [former-leader]
+    effect: A former leader creates a pod for work that one of its successor has done.
+
+  # Disruption budgets
+  disruption:
+    when: [former-leader]
+    effect: A former leader that still caches an evicted pod allows one more eviction.
+
+  # The scheduler
+  capacity_is_kept: &overcommitted
+    when: [former-leader, stale-restart]
+    effect: A scheduler that has not observed the binding of another one uses the same capacity again.
+    see: failover.md
+  conditional_binding: *overcommitted

@@ -26,3 +26,11 @@ invariants:
     eventually: objects("statefulsets").all(s, objects("pods").size() == s.spec.replicas)
   claims_follow_replicas:
     eventually: objects("statefulsets").all(s, objects("persistentvolumeclaims").size() == s.spec.replicas)
+hazards:
+  claims_are_kept:
+    when: [former-leader]
+    effect: A former leader that observes a new pod before the new replicas deletes it, and its claim follows.
+  pods_follow_replicas: &not_recreated
+    when: [former-leader]
+    effect: A pod that a former leader has deleted with its claim is not created again.
+  claims_follow_replicas: *not_recreated

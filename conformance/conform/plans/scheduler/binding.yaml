@@ -11,3 +11,8 @@ invariants:
   node_is_not_overcommitted: objects("pods").filter(p, has(p.spec.nodeName)).size() <= 1
   one_pod_is_bound:
     eventually: objects("pods").exists(p, has(p.spec.nodeName))
+hazards:
+  node_is_not_overcommitted:
+    when: [former-leader, stale-restart]
+    effect: A scheduler that has not observed the binding of another one uses the same capacity, and the kubelet rejects the pod.
+    see: failover.md
