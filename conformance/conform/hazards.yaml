@@ -27,6 +27,14 @@ hazards:
     when: [former-leader]
     effect: A pod that a former leader has deleted with its claim is not created again.
 
+  # DaemonSets
+  one_daemon_per_node:
+    when: [former-leader]
+    effect: A former leader creates a pod for a node to which its successor has given one.
+  daemons_stay_available:
+    when: [former-leader]
+    effect: Two leaders each delete a pod of another node for a rollout, beyond maxUnavailable.
+
   # Jobs
   job:
     when: [former-leader]

@@ -28,3 +28,10 @@ invariants:
     eventually: >-
       objects("pods").map(p, p.spec.containers[0].image) == ["agent:2", "agent:2"]
       && objects("daemonsets").all(d, d.status.numberReady == 2)
+hazards:
+  one_pod_on_a_node:
+    when: [former-leader]
+    effect: A former leader creates a pod for a node to which its successor has given one.
+  one_pod_serves:
+    when: [former-leader]
+    effect: Two leaders each delete the pod of another node, so that none serves.
