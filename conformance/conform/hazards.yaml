@@ -17,6 +17,9 @@ hazards:
     effect: A former leader shrinks a ReplicaSet by the cached availability of the others, beyond maxUnavailable.
     see: failover.md
   availability: *unavailable
+  rolling_update:
+    when: [former-leader]
+    effect: A former leader enlarges a ReplicaSet of a Deployment that recreates, although another one has pods.
 
   # StatefulSets
   stateful_set:
@@ -52,9 +55,18 @@ hazards:
     when: [former-leader]
     effect: A former leader that still caches an evicted pod allows one more eviction.
 
+  # Garbage collection
+  ownership:
+    when: [stale-cache]
+    effect: The garbage collector ends the orphaning of an owner before it has cached all dependents, and then deletes the others.
+    see: https://github.com/kubernetes/kubernetes/issues/26120
+
   # The scheduler
   capacity_is_kept: &overcommitted
     when: [former-leader, stale-restart]
     effect: A scheduler that has not observed the binding of another one uses the same capacity again.
     see: failover.md
   conditional_binding: *overcommitted
+  filters:
+    when: [former-leader, stale-restart]
+    effect: A scheduler that has not observed the binding of another one disregards the ports and anti-affinity of that pod.
