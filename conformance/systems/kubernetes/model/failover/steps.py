@@ -288,8 +288,10 @@ class Steps:
             found.append((TICK, UPDATES, effect_of((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
         for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
             outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
-            name, costs, change = (RECONNECT, None, (outage, None)) if outage in items else (DISCONNECT, OUTAGES, (None, outage))
-            found.append((name, costs, effect_of((), (change,))))
+            if outage in items:
+                found.append((RECONNECT, None, effect_of((), ((outage, None),))))
+            else:
+                found.append((DISCONNECT, OUTAGES, effect_of((), ((None, outage),))))
         return found
 
 
