@@ -7,6 +7,7 @@ client            the administrator's requests
 component  gate   a controller manager or scheduler, and the proxy that holds its writes and its watch events
 requests          what a request is about, and how real objects correspond to those of the Run
 attempt  writes   take the steps, and compare the outcome of each write with that in the Run
+heartbeats        the Leases of nodes
 schedule          the times of a CronJob
 waiting           how an attempt ends early
 hazards           decides the property on what has really happened

@@ -16,6 +16,7 @@ from kubeproof.conformance.conform.real.control_plane import ControlPlane
 from kubeproof.conformance.conform.real.counterexample import RecordedStep
 from kubeproof.conformance.conform.real.gate import NO_RESPONSE, HeldWrite, get_version
 from kubeproof.conformance.conform.real.hazards import Observation
+from kubeproof.conformance.conform.real.heartbeats import Heartbeats
 from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
@@ -25,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, sync
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, TICK
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, RECONNECT, TICK
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -40,6 +41,8 @@ CONTROLLERS = {
     "jobs": "job-controller",
     syncs.RELEASE: "job-controller",
     "cronjobs": "cronjob-controller",
+    syncs.NODE_MONITOR: "node-lifecycle-controller",
+    syncs.EVICTION: "taint-eviction-controller",
     BUDGETS: "disruption-controller",
     CLAIM_PROTECTION: "persistentvolumeclaim-protection-controller",
 } | dict.fromkeys(COLLECTORS, "garbage-collector-controller")
@@ -90,10 +93,15 @@ class Attempt:
         self._syncing: set[tuple[str, str]] = set()
         """The processes and controllers that have begun a sync in the current step."""
         self._has_backup = False
+        self._heartbeats = Heartbeats(plane.client)
         self._schedule = Schedule(sum(step.action == TICK for step in steps))
 
     def close(self) -> None:
-        """End all components."""
+        """End all components and threads."""
+        self._heartbeats.close()
+        self._kill_all()
+
+    def _kill_all(self) -> None:
         while self._components:
             self._components.popitem()[1].kill()
 
@@ -102,6 +110,7 @@ class Attempt:
         self._client.clear()
         objects = self._steps[0].data.objects
         self._writes.create_objects([self._schedule.apply(each) if each["kind"] == "CronJob" else each for each in objects])
+        self._heartbeats.connected = {fields.name(each) for each in objects if each["kind"] == "Node"}
         for lease in dict.fromkeys(self._list_leases()):
             self._writes.settle(self._start(f"{lease}-0"))
         for number, step in enumerate(self._steps, 1):
@@ -167,8 +176,10 @@ class Attempt:
         self._freeze(step.data)
         if step.action == faults.RESTORE:
             self._restore()
-        if step.action == TICK:
+        elif step.action == TICK:
             self._schedule.wait_for_next(self._limits)
+        elif step.action in (DISCONNECT, RECONNECT):
+            self._heartbeats.connected ^= {step.actor.removeprefix(f"{syncs.KUBELET}-")}
         for request in step.writes:
             self._write(request, is_delayed=step.action == ARRIVE)
         self._hold_in_flight(step, later)
@@ -258,7 +269,7 @@ class Attempt:
         before = {get_path(value): value for value in self._client.list_objects()}
         self._plane.lose_quorum()
         self._probe(f"while {sum(each.runs for each in self._plane.members)} of {len(self._plane.members)} members of etcd ran")
-        self.close()
+        self._kill_all()
         self._plane.restore(self._limits)
         after = {get_path(value): value for value in self._client.list_objects()}
         for path, value in (after | before).items():

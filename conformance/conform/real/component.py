@@ -12,6 +12,7 @@ from functools import partial
 from kubeproof.conformance.conform.real.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, Process
 from kubeproof.conformance.conform.real.gate import REJECTED, Gate, HeldWrite, get_version
+from kubeproof.conformance.conform.real.heartbeats import GRACE_S
 from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.operators.harness.activity import probe
 from kubeproof.conformance.run.limits import Limits
@@ -56,6 +57,9 @@ class Component:
                 "kubeconfig": kubeconfig,
                 "controllers": ",".join(sorted(controllers)),
                 "kube-api-content-type": JSON,
+                "node-monitor-period": "1s",
+                "node-monitor-grace-period": f"{GRACE_S}s",
+                "node-eviction-rate": 10,
                 "kube-api-qps": 1000,
                 "kube-api-burst": 1000,
                 "leader-elect-lease-duration": LEASE,

@@ -104,7 +104,8 @@ class ControlPlane:
             "service-account-signing-key-file": self.key_file,
             "endpoint-reconciler-type": "none",
             "enable-priority-and-fairness": "false",
-            # No node lifecycle controller runs that would remove the taint of a new node.
+            "default-unreachable-toleration-seconds": 1,
+            # The node lifecycle controller, which would remove the taint of a new node, rarely runs.
             "disable-admission-plugins": "TaintNodesByCondition",
         }
         self._server = Process(self.guard, API_SERVER, flags)

@@ -26,6 +26,7 @@ class RecordedStep(NamedTuple):
     """An event of the Run."""
 
     action: str
+    actor: str
     sentence: str
     data: Step
 
@@ -65,7 +66,9 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
             if number >= len(way) or (event.action, event.actor) != (way[number][0].name, narrated[number].actor):
                 raise InvalidInput(path, line, "args.requests: expected the requests of a step that is not the one in `way`")
             args = {**args, **narrated[number].args}
-        steps.append(RecordedStep(event.action, str(args.get(recorded.SENTENCE, event.action)), _read_step(path, line, args)))
+        steps.append(
+            RecordedStep(event.action, event.actor, str(args.get(recorded.SENTENCE, event.action)), _read_step(path, line, args))
+        )
     if not steps or not steps[0].data.objects:
         raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
     broken = plain.broken(model, way[-1][1])

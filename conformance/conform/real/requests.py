@@ -83,7 +83,7 @@ def summarize(value: Object | None, *, with_status: bool) -> Object | None:
         "images": [
             container["image"] for container in fields.at(spec, "template", "spec", "containers") or spec.get("containers", ())
         ],
-        "taints": [taint["key"] for taint in spec.get("taints") or ()],
+        "taints": sorted(f"{taint['key']}:{taint['effect']}" for taint in spec.get("taints") or ()),
     }
     if with_status:
         # Real times are not those of the Run.

@@ -60,6 +60,8 @@ class Writes:
         new["metadata"] = {name: each for name, each in new["metadata"].items() if name not in SET_BY_THE_SERVER}
         if new["kind"] == "Job":
             new["spec"]["manualSelector"] = True  # Its selector has the uid that the Job has had in the model.
+        if new["kind"] == "Pod":
+            new["spec"].pop("tolerations", None)  # Admission adds them again, with a second instead of five minutes.
         real = self._client.require("POST", RESOURCES[new["kind"]].path(fields.namespace(new)), new)
         self.names.learn(value, real)
         if new.get("status"):

@@ -1,6 +1,7 @@
 """Steps and their outcomes, on the reference's API server. A user sends the writes, so that no component is needed."""
 
 import json
+from contextlib import closing
 from functools import partial
 from types import SimpleNamespace
 
@@ -24,8 +25,8 @@ def take(client, folder, lines):
         for request in event["args"]["requests"]:
             request["sender"] = "user"
     counterexample = read_counterexample(write_run(folder / "run.ndjson", lines), Limits())
-    observed = Attempt(SimpleNamespace(client=client), counterexample.steps, Limits()).run()
-    return CHECKS[counterexample.violated](observed)
+    with closing(Attempt(SimpleNamespace(client=client), counterexample.steps, Limits())) as attempt:
+        return CHECKS[counterexample.violated](attempt.run())
 
 
 @pytest.mark.parametrize(

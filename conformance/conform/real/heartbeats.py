@@ -1,0 +1,42 @@
+"""Renews the Leases of nodes in place of their kubelets, so that the node lifecycle controller can tell which ones are lost."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from threading import Event, Thread
+
+from kubeproof.conformance.conform.real.client import Client
+from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.impl.client.requests import LEASES
+from kubeproof.impl.client.times import micro_timestamp
+
+NAMESPACE = "kube-node-lease"
+PERIOD_S = 2
+GRACE_S = 15
+APPLY_PATCH = "application/apply-patch+yaml"
+
+
+class Heartbeats:
+    """A thread that renews the Leases of the `connected` nodes until it is closed."""
+
+    def __init__(self, client: Client) -> None:
+        self.connected: set[str] = set()
+        self._client = client
+        self._is_closed = Event()
+        Thread(target=self._run, daemon=True).start()
+
+    def close(self) -> None:
+        """End the thread."""
+        self._is_closed.set()
+
+    def _run(self) -> None:
+        while not self._is_closed.wait(PERIOD_S):
+            for node in self.connected.copy():
+                with suppress(Inconclusive):  # The API server may be restarting.
+                    self._renew(node)
+
+    def _renew(self, node: str) -> None:
+        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": node}}
+        renewed = lease | {"spec": {"renewTime": micro_timestamp(time.time())}}
+        self._client.send("PATCH", f"{LEASES.path(NAMESPACE, node)}?fieldManager=kubeproof", renewed, APPLY_PATCH)
