@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes
+from kubeproof.conformance.record.interruption import uninterrupted
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
@@ -102,8 +103,9 @@ class Attempt:
         self._kill_all()
 
     def _kill_all(self) -> None:
-        while self._components:
-            self._components.popitem()[1].kill()
+        with uninterrupted():
+            while self._components:
+                self._components.popitem()[1].kill()
 
     def run(self, *, is_lasting: bool = False) -> Observation:
         """Take all steps, and return what has happened. If the hazard `is_lasting`, the leaders get time to repair it."""
@@ -157,14 +159,17 @@ class Attempt:
         }
         stale = [cache for step in self._steps for cache in step.data.stale if cache.holder == process]
         self._kill(process)
-        component = self._components[process] = Component(self._plane, EXECUTABLES[lease], controllers, self._limits)
+        with uninterrupted():
+            component = Component(self._plane, EXECUTABLES[lease], controllers, self._limits)
+            self._components[process] = component
         self._leaders[lease] = process
         component.wait_until_active({cache.collection for cache in stale if CONTROLLERS.get(cache.controller) in controllers})
         return component
 
     def _kill(self, process: str) -> None:
         if process in self._components:
-            self._components.pop(process).kill()
+            with uninterrupted():
+                self._components.pop(process).kill()
 
     def _get_component(self, process: str) -> Component:
         if process not in self._components:

@@ -42,16 +42,19 @@ def require_executables() -> None:
 
 
 class Process:
-    """An executable from the PATH. The guard ends it even if kubeproof is killed."""
+    """An executable from the PATH. The guard ends it even if kubeproof is killed.
+
+    Create it `uninterrupted`, so that no signal comes before its owner knows it.
+    """
 
     def __init__(self, guard: Guard, executable: str, flags: Mapping[str, object]) -> None:
         self._guard = guard
         self._executable = executable
         self._log = guard.folder / f"{secrets.token_hex(4)}-{executable}.log"
         command = [executable, *(f"--{name}={value}" for name, value in flags.items())]
-        with self._log.open("wb") as log, uninterrupted():
+        with self._log.open("wb") as log:
             self.popen = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-            guard.tell(self.popen.pid)
+        guard.tell(self.popen.pid)
 
     def require_running(self) -> None:
         """Raise Inconclusive if the process has exited."""
@@ -108,7 +111,8 @@ class ControlPlane:
             # The node lifecycle controller, which would remove the taint of a new node, rarely runs.
             "disable-admission-plugins": "TaintNodesByCondition",
         }
-        self._server = Process(self.guard, API_SERVER, flags)
+        with uninterrupted():
+            self._server = Process(self.guard, API_SERVER, flags)
         wait_for(self._is_ready, f"{API_SERVER} to start", limits)
 
     def _is_ready(self) -> bool:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.conform.real.requests import RESOURCES, find_target
+from kubeproof.conformance.conform.real.requests import RESOURCES, find_target, summarize
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explained, read_blocks
@@ -87,13 +87,17 @@ def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:
         if request.method != "GET" and find_target(request.method, request.path) is None:
             problem = f"expected a write to a workload, a pod or a node, got {request.method} {request.path}"
             raise InvalidInput(path, line, f"args.requests: {problem}")
-    for value in _list_objects(step):
-        identity = (value.get("kind"), fields.at(value, "metadata", "name"), fields.at(value, "metadata", "uid"))
-        if not all(isinstance(each, str) for each in identity) or value["kind"] not in RESOURCES:
-            raise InvalidInput(path, line, f"args: expected objects with a name, a uid and a kind of {', '.join(RESOURCES)}")
+        if request.method == "POST" and not isinstance(fields.at(request.body, "metadata"), dict):
+            raise InvalidInput(path, line, f"args.requests: expected a body with metadata for POST {request.path}")
+    objects = [*step.objects, *(request.object for request in step.requests if request.object is not None)]
+    if not all(map(_is_complete, objects)):
+        raise InvalidInput(path, line, f"args: expected whole objects with a name, a uid and a kind of {', '.join(RESOURCES)}")
     return step
 
 
-def _list_objects(step: Step) -> Iterator[Object]:
-    yield from step.objects
-    yield from (request.object for request in step.requests if request.object is not None)
+def _is_complete(value: Object) -> bool:
+    try:
+        summarize(value, with_status=True)
+        return value["kind"] in RESOURCES and all(isinstance(value["metadata"][field], str) for field in ("name", "uid"))
+    except (KeyError, TypeError, AttributeError):
+        return False

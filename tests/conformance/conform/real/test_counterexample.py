@@ -35,7 +35,8 @@ def test_etcd_has_several_members_only_if_some_are_lost(tmp_path):
         ({"path": "/api/v1/namespaces/default/pods/web-1/proxy"}, "expected a write to a workload"),
         ({"path": "/apis/apiregistration.k8s.io/v1/apiservices"}, "expected a write to a workload"),
         ({"code": "201"}, "code"),
-        ({"object": {"kind": "Pod"}}, "expected objects with a name"),
+        ({"object": {"kind": "Pod"}}, "expected whole objects with a name"),
+        ({"body": None}, "expected a body with metadata"),
     ],
 )
 def test_a_wrong_request_is_reported_with_its_line(tmp_path, change, problem):
