@@ -4,5 +4,5 @@ size: {masters: 2}
 options: {fault: pause}
 expected: holds
 distinct:
-  - {size: {}, states: 3977}
+  - {size: {}, states: 4674}
   - {size: {masters: 3, replicas: 2, deletions: 1, lag: 2}, states: 121560}
