@@ -51,7 +51,7 @@ FOUND = (
     Found("missed_pod_deletions", "quick_restart", 4, "convergence", workload="agents"),
     Found("new_instances_missing", "node_replacement,cloud", 5, "convergence", workload="joining"),
     Found("nodes_deleted_by_name", "node_failure,late_events", 7, "node_has_instance", workload="pool"),
-    Found("nominated_after_eviction", "slow_disk", 1, "convergence", workload="agents,priorities"),
+    Found("nominated_after_eviction", "slow_disk", 2, "convergence", workload="agents,priorities"),
     Found("old_changes_taken_again", "late_server,quick_restart", 1, "no_change_after_delete", workload="agents"),
     Found("outage_leaves_taint", "outage,clock_rate", 1, "outage_evicts_nobody"),
     Found("own_lease_duration_used", "partition,pause", 3, "lease_takeover_after_expiry", workload="tuned"),
