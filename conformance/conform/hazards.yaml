@@ -61,6 +61,11 @@ hazards:
     effect: The garbage collector ends the orphaning of an owner before it has cached all dependents, and then deletes the others.
     see: https://github.com/kubernetes/kubernetes/issues/26120
 
+  # Quotas
+  quotas_show_the_usage:
+    when: [stale-cache]
+    effect: A usage that was computed from a stale cache stays wrong until the next resync, for up to five minutes.
+
   # The scheduler
   capacity_is_kept: &overcommitted
     when: [former-leader, stale-restart]

@@ -25,6 +25,7 @@ invariants:
   has_its_pod:
     eventually: objects("statefulsets").all(s, objects("pods").size() >= s.spec.replicas)
 hazards:
-  has_its_pod:
+  has_its_pod: &pod_short
     when: [always]
     effect: The StatefulSet stays a pod short, since the deletion of the pod's stale claim starts no sync.
+  ordinals_are_complete: *pod_short
