@@ -4,4 +4,4 @@ options: {workload: job, fault: etcd-leader}
 expected: holds
 refines: [kubelets]
 distinct:
-  - {size: {}, states: 420}
+  - {size: {}, states: 136}

@@ -210,7 +210,7 @@ class Syncs:
             exchange, reply = self._exchange(question, before, len(exchanges))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
-                exchange, reply = Exchange(question, before, served), Reply(NO_RESPONSE, False)
+                exchange, reply = Exchange(question, before, served), Reply(NO_RESPONSE, lost.is_applied)
             exchanges.append(exchange)
             if (after := exchange.served.after) is not before:
                 written[after.key if after else key] = after

@@ -285,3 +285,9 @@ def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     path.write_text("system: failover\noptions: {fault: node, workload: statefulset}\nbugs: [evicted_pods_forgotten]\n")
     message = explore(str(path), [], Limits()).message
     assert re.search(r"steps: containers of pod web-0 run on node-\d and on node-\d\.$", message)
+
+
+def test_a_job_observes_the_pod_of_a_lost_response_unless_its_cache_is_stale() -> None:
+    settings = {"workload": "job", "fault": "etcd-leader"}
+    assert "more_pods" not in explored(**settings, delays=0).witnessed
+    assert "more_pods" in explored(**settings).witnessed
