@@ -101,6 +101,17 @@ def find_miscounted_job(observed: Observation) -> str | None:
     return None
 
 
+def find_repeated_work(observed: Observation) -> str | None:
+    """Find an active pod of a Job whose status has all completions."""
+    for job in observed.select("Job"):
+        uncounted = fields.items(job, "status", "uncountedTerminatedPods", "succeeded")
+        completions = (fields.at(job, "status", "succeeded") or 0) + len(uncounted)
+        for pod in observed.select_dependents("Pod", job):
+            if fields.is_active(pod) and completions >= job["spec"]["completions"]:
+                return f"{name_of(pod)} is active after the last completion of {name_of(job)}"
+    return None
+
+
 def find_outage(observed: Observation) -> str | None:
     """Find a time at which writes have failed."""
     return f"a write has failed {observed.outages[0]}" if observed.outages else None
@@ -219,6 +230,7 @@ CHECKS: dict[str, Callable[[Observation], str | None]] = {
     "two_leaders": find_two_leaders,
     "overcommitted_node": find_overcommitted_node,
     "miscounted_job": find_miscounted_job,
+    "repeated_work": find_repeated_work,
     "outage": find_outage,
     "lost_write": find_lost_write,
     "duplicate_pod": find_duplicate_pod,

@@ -63,15 +63,16 @@ class RealCluster:
             raise Inconclusive(f"--real cannot decide {counterexample.violated or 'whether a workload converges'}")
         if obstacle := find_obstacle(counterexample.steps):
             raise Inconclusive(obstacle)
+        reason = ""
         for attempt in range(1, ATTEMPTS_MAX + 1):
             details["attempts"] = attempt
             try:
                 plane = self._get_plane(counterexample.members, limits)
                 details["version"] = plane.client.require("GET", "/version")["gitVersion"]
                 return _attempt(plane, counterexample, limits)
-            except LimitReached:
+            except LimitReached as limit:
                 self.close()
-                raise
+                raise Inconclusive("; before that, ".join(filter(None, (str(limit), reason)))) from None
             except (Inconclusive, EtcdFailed, Failed) as problem:
                 self.close()  # The control plane may be the cause, or be left in the middle of a fault.
                 reason = str(problem)

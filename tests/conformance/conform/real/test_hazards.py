@@ -29,7 +29,7 @@ def make_set(replicas):
 
 
 def make_job(succeeded):
-    return make("Job", "web", spec={}, status={"succeeded": succeeded})
+    return make("Job", "web", spec={"completions": 1}, status={"succeeded": succeeded})
 
 
 def observe_containers(*pods):
@@ -80,6 +80,7 @@ CASES = {
         create(make_job(2), make_pod("a", phase="Succeeded")),
         create(make_job(1), make_pod("a", phase="Succeeded")),
     ),
+    "repeated_work": (create(make_job(1), PODS[0]), create(make_job(0), PODS[0])),
     "outage": (Observation(outages=["without an API server"]), Observation()),
     "lost_write": (Observation(lost=[NODE]), Observation()),
     "duplicate_pod": (observe_containers("web-0", "web-0"), observe_containers("web-0", "web-1")),
