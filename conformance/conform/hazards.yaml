@@ -27,8 +27,10 @@ hazards:
     effect: A former leader deletes a pod that is wanted, since it caches earlier replicas or a predecessor of the same name.
     see: failover.md
   ordinals_are_complete:
-    when: [former-leader]
-    effect: A pod that a former leader has deleted with its claim is not created again.
+    when: [stale-cache]
+    effect: >-
+      No event of a claim starts a sync. So a pod that a former leader has deleted with its claim is not created again,
+      and in 1.36 a StatefulSet waits for its backoff after its watch of claims has lagged.
 
   # DaemonSets
   one_daemon_per_node:
@@ -72,6 +74,8 @@ hazards:
     effect: A scheduler that has not observed the binding of another one uses the same capacity again.
     see: failover.md
   conditional_binding: *overcommitted
-  filters:
+  filters: &disregarded
     when: [former-leader, stale-restart]
     effect: A scheduler that has not observed the binding of another one disregards the ports and anti-affinity of that pod.
+  ports_are_exclusive: *disregarded
+  anti_affinity_is_kept: *disregarded

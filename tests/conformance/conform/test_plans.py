@@ -17,7 +17,7 @@ PLANS = [
 
 
 @pytest.mark.parametrize(("component", "path"), PLANS)
-def test_a_plan_says_what_it_tests_and_has_a_goal(component, path):
+def test_a_plan_has_a_title_a_goal_and_hazards_of_real_properties(component, path):
     title, following, *_ = path.read_text().splitlines()
     assert title.startswith("# ")
     assert not following.startswith("#")
@@ -27,10 +27,6 @@ def test_a_plan_says_what_it_tests_and_has_a_goal(component, path):
     assert all(map(component.can_replace, plan.replaces))
     assert any(invariant.is_eventual for invariant in plan.invariants)
 
-
-@pytest.mark.parametrize(("component", "path"), PLANS)
-def test_each_hazard_is_a_property_and_its_page_exists(component, path):
-    plan = read_plan(str(path))
     properties = {*all_rules(), *(oracle.name for oracle in ORACLES), *(invariant.name for invariant in plan.invariants)}
     for name, hazard in read_known_hazards(plan).items():
         assert name in properties
