@@ -1,0 +1,56 @@
+"""A fork with a bug is violated in a plan that ships, and the release holds in the same test."""
+
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.conform.campaign import Subject
+from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.result import check_component
+from kubeproof.conformance.operators import campaign
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+
+pytestmark = pytest.mark.long
+
+FORK = Path(__file__).with_name("fork.py")
+LATE_DELETION = "controller-manager", "garbage-collection", "pause 3 delete pods default/db-0 #1"
+ROLLOUT = "controller-manager", "deployment", "no fault"
+BUGS = {
+    "DeletionByName": (LATE_DELETION, {"namesake_is_kept", "owned_objects_stay"}),
+    "LostFinalizer": (LATE_DELETION, {"finalizer_is_kept", "foreign_finalizers_stay"}),
+    "ExceededSurge": (ROLLOUT, {"sizes_stay_within_surge", "surge_is_kept", "surge"}),
+    "IgnoredBudget": (("scheduler", "preemption", "no fault"), {"protected_pod_is_kept"}),
+    "UncountedPods": (("scheduler", "binding", "no fault"), {"node_is_not_overcommitted", "capacity_is_kept"}),
+}
+
+
+@pytest.fixture(autouse=True)
+def one_run_without_faults(monkeypatch):
+    """Further ones would only confirm the points of faults that these tests do not select."""
+    monkeypatch.setattr(campaign, "FAULT_FREE_RUNS", 1)
+
+
+def check_fork(bug, name, plan, test):
+    component = COMPONENTS[name]
+    if not shutil.which(component.executable):
+        pytest.skip(f"no {component.executable}: install kubernetes-server from conda-forge")
+    command = sys.executable, "-IS", str(FORK), bug, component.executable
+    return check_component(plan, Subject(component, command), Options(replay=test, jobs=1), Limits())
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_fork_with_a_bug_is_violated(bug):
+    test, properties = BUGS[bug]
+    result = check_fork(bug, *test)
+    assert result.verdict is Verdict.VIOLATED, result.message
+    assert properties <= {name for name, verdict in result.details["properties"].items() if verdict == Verdict.VIOLATED}
+
+
+@pytest.mark.parametrize("test", sorted({test for test, _ in BUGS.values()}), ids=lambda test: test[1])
+def test_the_release_holds_behind_the_same_proxy(test):
+    result = check_fork("Release", *test)
+    assert result.verdict is Verdict.HOLDS, result.message
