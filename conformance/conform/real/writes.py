@@ -23,6 +23,7 @@ from kubeproof.conformance.conform.real.requests import (
 )
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -138,6 +139,8 @@ class Writes:
         got = summarize(self.names.to_run(real), with_status=with_status)
         if wanted is None or got is None:
             return "" if wanted == got else f"expected the object to {'remain' if wanted else 'be removed'}"
+        if wanted["node"] == SOME_NODE:  # The search has forgotten both for a pod that only waits to be counted.
+            del wanted["node"], wanted["is_deleted"]
         differences = [name for name in wanted if wanted[name] != got[name]]
         return "; ".join(f"{name}: expected {json.dumps(wanted[name])}, got {json.dumps(got[name])}" for name in differences)
 
