@@ -21,7 +21,7 @@ from urllib.parse import urlsplit
 class Release:
     """A component without a bug. The others change the bodies of its requests, or the objects that it receives."""
 
-    def rewrite_request(self, method, path, body):
+    def rewrite_request(self, method, body):
         pass
 
     def rewrite_object(self, path, value):
@@ -31,7 +31,7 @@ class Release:
 class DeletionByName(Release):
     """Deletions have no precondition."""
 
-    def rewrite_request(self, method, path, body):
+    def rewrite_request(self, method, body):
         if method == "DELETE":
             body.pop("preconditions", None)
 
@@ -39,7 +39,7 @@ class DeletionByName(Release):
 class LostFinalizer(Release):
     """A patch that removes one finalizer removes all."""
 
-    def rewrite_request(self, method, path, body):
+    def rewrite_request(self, method, body):
         if method == "PATCH" and "finalizers" in body.get("metadata", {}):
             body["metadata"]["finalizers"] = None
 
@@ -108,7 +108,7 @@ class Forwarder(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if body.startswith(b"{"):
             value = json.loads(body)
-            self.server.bug.rewrite_request(self.command, path, value)
+            self.server.bug.rewrite_request(self.command, value)
             body = json.dumps(value).encode()
         headers = {name: self.headers[name] for name in ("Accept", "Content-Type", "User-Agent") if name in self.headers}
         self.upstream.request(self.command, self.path, body, headers | {"Authorization": f"Bearer {self.server.token}"})
@@ -123,7 +123,7 @@ class Forwarder(BaseHTTPRequestHandler):
             self.send_chunk(self.rewrite_response(path, document))
         self.send_chunk(b"")
 
-    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = forward
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = forward  # noqa: N815
 
     def rewrite_response(self, path, document):
         """Rewrite an object, a list, or an event of a watch."""
