@@ -63,6 +63,12 @@ hazards:
     effect: The garbage collector ends the orphaning of an owner before it has cached all dependents, and then deletes the others.
     see: https://github.com/kubernetes/kubernetes/issues/26120
 
+  # Nodes
+  taints_follow_readiness:
+    when: [error, restart]
+    effect: The pods of an unreachable node stay ready if the controller does not learn that its update of the node has succeeded.
+    see: https://github.com/kubernetes/kubernetes/issues/125618
+
   # Quotas
   quotas_show_the_usage:
     when: [stale-cache]
