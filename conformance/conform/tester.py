@@ -49,7 +49,8 @@ class ComponentTester(Tester):
 
     def _compare(self, task: Task, real: Outcome) -> Comparison | None:
         """Run the test on the reference. Returns None if that has no write at which the fault happens."""
-        operator = self.operator._replace(command=reference_command(self.operator.replaces, real.record.stale_lists))
+        command = reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command)
+        operator = self.operator._replace(command=command)
         twin = self._run(operator, task._replace(test=task.test._replace(startup=frozenset())))
         if happened(twin.record) != task.test.faults:
             return None

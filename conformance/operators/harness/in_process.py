@@ -9,13 +9,14 @@ from __future__ import annotations
 import asyncio
 import signal
 from collections import deque
-from collections.abc import Callable, Collection, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from math import inf
 from random import Random
 from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
+from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.operators.harness.wall_clock import WallClock
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -26,11 +27,10 @@ from kubeproof.impl.client.process import Requests
 from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
-from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.scheduler.configuration import Configuration
 
 REFERENCE = "kubeproof-reference"
-"""The first word of its command. The others are what it runs, as in `Operator.replaces`, and optionally STALE_LISTS."""
+"""The first word of its command. The others are what it runs, as in `Operator.replaces`, and flags."""
 STALE_LISTS = "--stale-lists="
 """The resources, between commas, that it first lists with resourceVersion=0, as client-go does without WatchListClient."""
 WATCH_OPTIONS = ("watch", "sendInitialEvents", "resourceVersionMatch", "allowWatchBookmarks")
@@ -198,12 +198,12 @@ class _Watch:
             self._stream.close()
 
 
-def _select_components(names: Collection[str], root_ca: str) -> list[Master]:
+def _select_components(words: Sequence[str], root_ca: str) -> list[Master]:
     """Return the scheduler if it is named, and a controller manager with the named controllers if there are any."""
-    wanted = {flag_name for name in names for flag_name in find_flag_names(name)}
-    options = DEFAULT._replace(root_ca=root_ca, time_zones=ZoneInfo)
+    wanted = {flag_name for name in words for flag_name in find_flag_names(name)}
+    options = read_options(words)._replace(root_ca=root_ca, time_zones=ZoneInfo)
     configuration = Configuration(is_concurrent=True)
     others = ACCOUNTS.keys() - wanted
     components = master(cloud_of(()), Random(0).choice, configuration, options=options, is_complete=True, without=others)
-    is_selected = {CONTROLLER_MANAGER: bool(wanted), SCHEDULER: SCHEDULER in names}
+    is_selected = {CONTROLLER_MANAGER: bool(wanted), SCHEDULER: SCHEDULER in words}
     return [component for component in components if is_selected.get(component.lease)]

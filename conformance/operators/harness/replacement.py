@@ -11,10 +11,10 @@ from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.impl.apiserver.cel.times import SECOND, parse_duration
 from kubeproof.impl.apiserver.cel.values import EvaluationError
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
-from kubeproof.impl.controllers import DEFAULT
+from kubeproof.impl.controllers import DEFAULT, Options
 
 NODE_LIFECYCLE, TAINT_EVICTION, CRON_JOBS = "node-lifecycle-controller", "taint-eviction-controller", "cronjob-controller"
-GRACE_FLAG = re.compile(r"--node[-_]monitor[-_]grace[-_]period(=(.*))?")
+GRACE, PERIOD, RATE = "--node-monitor-grace-period", "--node-monitor-period", "--node-eviction-rate"
 
 
 class Replacement:
@@ -28,7 +28,7 @@ class Replacement:
         self.node_grace_s = DEFAULT.node_monitor_grace_period
         """The time without a heartbeat after which a node is unreachable."""
         if NODE_LIFECYCLE in self.names:
-            self.node_grace_s = _read_grace_s(operator.command) or self.node_grace_s
+            self.node_grace_s = read_options(operator.command).node_monitor_grace_period
 
     def name_actor(self, user_agent: str) -> str:
         """Return the controller or the scheduler that has sent a request.
@@ -44,11 +44,25 @@ class Replacement:
         return min(self.actors) if len(self.actors) == 1 else CONTROLLER_MANAGER
 
 
-def _read_grace_s(command: Sequence[str]) -> float | None:
-    """Return the value of the last such flag. The component itself rejects one that is invalid."""
-    grace_s = None
+def find_node_flags(command: Sequence[str]) -> dict[str, str]:
+    """Return the flags that time the node controller, each with its last value."""
+    flags = {}
     for word, following in pairwise((*command, "")):
-        if flag := GRACE_FLAG.fullmatch(word):
-            with suppress(EvaluationError):
-                grace_s = parse_duration(flag[2] or following).nanos / SECOND
-    return grace_s
+        flag, _, value = word.partition("=")
+        if (flag := flag.replace("_", "-")) in (GRACE, PERIOD, RATE):
+            flags[flag] = value or following
+    return flags
+
+
+def read_options(command: Sequence[str]) -> Options:
+    """Return the options of controllers that these flags set. The component itself rejects a value that is invalid."""
+    options = DEFAULT
+    for flag, value in find_node_flags(command).items():
+        with suppress(EvaluationError, ValueError):
+            if flag == GRACE:
+                options = options._replace(node_monitor_grace_period=parse_duration(value).nanos / SECOND)
+            elif flag == PERIOD:
+                options = options._replace(node_monitor_period=parse_duration(value).nanos / SECOND)
+            else:
+                options = options._replace(node_eviction_rate=float(value))
+    return options

@@ -5,7 +5,9 @@ import json
 import pytest
 
 from kubeproof.conformance.conform.differences import differences
+from kubeproof.conformance.conform.reference import reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
+from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 
@@ -57,6 +59,12 @@ def test_a_stale_restart_needs_lists_of_any_version():
     _, record, _ = run(SCALING, fault, stale_lists=("pods",))
     assert record.stale_lists.keys() == {"pods"}
     assert list_creators(record) == [1, 2]
+
+
+def test_the_reference_gets_the_timers_of_the_real_node_controller():
+    real = ["fork", "--node_monitor_grace_period", "3s", "--node-monitor-period=500ms", "--node-eviction-rate=10", "--v=2"]
+    options = read_options(reference_command(["node-lifecycle-controller"], command=real))
+    assert (options.node_monitor_grace_period, options.node_monitor_period, options.node_eviction_rate) == (3, 0.5, 10)
 
 
 def test_names_uids_and_restarts_are_no_difference():
