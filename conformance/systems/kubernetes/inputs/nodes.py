@@ -56,11 +56,15 @@ def invented(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found], list
         raise InvalidInput("--nodes", None, f"expected at most {NODES_MAX:,} nodes, got {count:,}")
     if zones > count:
         raise InvalidInput("--zones", None, f"expected at most as many zones as nodes, got {zones} and {count}")
-    selections = [_selection(each.pod) for each in demands]
-    zone_names = _names(selections, (ZONE, OLD_ZONE), "zone", zones)
+    numbers = _numbers(demands)
+    selections = [_selection(each.pod, numbers) for each in demands]
+    of_volumes = [*_zones_of_volumes(objects)]
+    zone_keys = [*dict.fromkeys([ZONE, OLD_ZONE, *[key for each in of_volumes for key in each]])]
+    zone_names = _names([*selections, *of_volumes], zone_keys, "zone", zones)
     pools = _pools(selections, demands)
     names = iter(_names(selections, (HOSTNAME,), "node", count * len(pools)))
-    nodes = [_node(next(names), zone_names[number % zones], pool, size) for pool in pools for number in range(count)]
+    in_zones = [dict.fromkeys(zone_keys, zone) for zone in zone_names]
+    nodes = [_node(next(names), in_zones[number % zones] | pool, size) for pool in pools for number in range(count)]
     spare = "" if wanted.number else ", one to spare in each zone"
     capacity = wanted.size or "capacity for all pods"
     said = [f"the cluster has {counted(count, 'node')} in {counted(zones, 'zone')}{spare}, each with {capacity}"]
@@ -83,8 +87,8 @@ def completed(node: Found) -> Found:
     return node._replace(value=node.value | {"metadata": metadata | {"labels": labels}, "status": status | {"allocatable": size}})
 
 
-def _node(name: str, zone: str, labels: Mapping[str, str], size: Mapping[str, str]) -> Found:
-    metadata = {"name": name, "labels": USUAL | {HOSTNAME: name, ZONE: zone, OLD_ZONE: zone, **labels}}
+def _node(name: str, labels: Mapping[str, str], size: Mapping[str, str]) -> Found:
+    metadata = {"name": name, "labels": USUAL | {HOSTNAME: name, **labels}}
     status = {"capacity": size, "allocatable": size, "conditions": [{"type": "Ready", "status": "True"}]}
     return Found(BY_RESOURCE["nodes"], {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {}, "status": status})
 
@@ -180,12 +184,59 @@ def _packed(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
 # ---- labels
 
 
-def _selection(pod: PodInfo) -> Selection:
+def _requirements(pod: PodInfo) -> list[Object]:
     """What a pod requires of a node. Of several terms, any one is enough."""
     terms = pod.spec.get("affinity", {}).get("nodeAffinity", {}).get(REQUIRED, {}).get("nodeSelectorTerms") or [{}]
-    wanted = [each for each in terms[0].get("matchExpressions", ()) if each["operator"] in ("In", "Exists")]
+    selected = [{"key": key, "operator": "In", "values": [value]} for key, value in pod.spec.get("nodeSelector", {}).items()]
+    return [*terms[0].get("matchExpressions", ()), *selected]
+
+
+def _numbers(demands: Sequence[_Demand]) -> dict[str, list[str]]:
+    """The numbers that pods name for each label, with their neighbours. If any number satisfies a pod, one of these does."""
+    numbers: dict[str, set[int]] = {}
+    for demand in demands:
+        for each in _requirements(demand.pod):
+            named = [int(value) for value in each.get("values", ()) if value.isascii() and value.isdecimal()]
+            numbers.setdefault(each["key"], set()).update(max(0, number + step) for number in named for step in (-1, 0, 1))
+    return {key: [str(number) for number in sorted(some)] for key, some in numbers.items()}
+
+
+def _selection(pod: PodInfo, numbers: Mapping[str, Sequence[str]]) -> Selection:
+    """The values with which a pod is content. Those for Gt and Lt are among the `numbers`."""
+    requirements = _requirements(pod)
+    wanted = [each for each in requirements if each["operator"] in ("In", "Exists")]
     found = {each["key"]: each.get("values") or [USUAL.get(each["key"], "true")] for each in wanted}
-    return found | {key: [value] for key, value in pod.spec.get("nodeSelector", {}).items()}
+    for key in [each["key"] for each in requirements if each["operator"] in ("Gt", "Lt")]:
+        own = [each for each in requirements if each["key"] == key]
+        if values := [number for number in numbers[key] if all(_admits(each, number) for each in own)]:
+            found[key] = values
+    return found
+
+
+def _admits(requirement: Object, number: str) -> bool:
+    values = requirement.get("values", ())
+    bounds = [int(value) for value in values if value.isascii() and value.isdecimal()]
+    return {
+        "In": number in values,
+        "NotIn": number not in values,
+        "Exists": True,
+        "Gt": any(int(number) > bound for bound in bounds),
+        "Lt": any(int(number) < bound for bound in bounds),
+    }.get(requirement["operator"], False)
+
+
+def _zones_of_volumes(objects: Sequence[Found]) -> Iterator[Selection]:
+    """The zones that volumes and storage classes name. Drivers have labels of their own, such as topology.gke.io/zone."""
+    for each in objects:
+        expressions = [one for term in each.value.get("allowedTopologies", ()) for one in term.get("matchLabelExpressions", ())]
+        if each.kind.name == "PersistentVolume":
+            terms = each.value["spec"].get("nodeAffinity", {}).get("required", {}).get("nodeSelectorTerms", ())
+            expressions += [one for term in terms for one in term.get("matchExpressions", ()) if one["operator"] == "In"]
+            labels = each.value["metadata"].get("labels", {})
+            expressions += [{"key": key, "values": labels[key].split("__")} for key in (ZONE, OLD_ZONE) if key in labels]
+        for one in expressions:
+            if one["key"].endswith("/zone"):
+                yield {one["key"]: [zone for zone in one["values"] if zone]}
 
 
 def _names(selections: Iterable[Selection], keys: Sequence[str], prefix: str, count: int) -> list[str]:

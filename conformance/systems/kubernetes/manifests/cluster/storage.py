@@ -1,15 +1,16 @@
 """Claims and volumes. The scheduler decides where a pod may use them; provisioners and attaching are stand-ins.
 
-A volume that is provisioned stays in its zone, or on its node. One that is ReadWriteOnce is attached to one node at a time.
+A volume that is provisioned stays in its zones, or on its node. One that is ReadWriteOnce is attached to one node at a time.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Sequence
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api, resume
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.drivers import Reach, attaches, find_reach, is_attachable
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.messages import Response
@@ -21,13 +22,13 @@ from kubeproof.impl.controllers.volumes import best_match
 from kubeproof.impl.scheduler.plugins.claims import BIND_COMPLETED, LATE, SELECTED_NODE
 from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 
-Reach = Literal["node", "zone", "anywhere"]
 ASSUMED = "kubeproof-assumed"
-LOCAL = ("local", "hostpath", "lvm", "zfs")
-NETWORKED = ("ceph", "rbd", "longhorn", "portworx")
-SHARED = ("nfs", "efs", "file", "smb")
-"""Parts of the names of provisioners whose volumes stay on a node, can be attached anywhere, or need no attaching."""
-UNATTACHED = ("nfs", "hostPath", "local", "cephfs", "azureFile", "glusterfs")
+WHERE = {
+    "node": "stays on its node",
+    "zone": "stays in its zone",
+    "two zones": "has a replica in any one other zone",
+    "anywhere": "can be used in every zone",
+}
 
 
 class Claim(NamedTuple):
@@ -53,6 +54,7 @@ class Storage:
         self.classes = {each["metadata"]["name"]: api.defaulted(each) for each in objects if each["kind"] == "StorageClass"}
         self.classes[ASSUMED] = {"metadata": {"name": ASSUMED}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
         self.volumes = {each["metadata"]["name"]: _volume(api, each) for each in objects if each["kind"] == "PersistentVolume"}
+        self._drivers = {each["metadata"]["name"]: api.defaulted(each) for each in objects if each["kind"] == "CSIDriver"}
         self.claims: list[Claim] = []
         self.numbers: dict[Key, int] = {}
         for each in objects:
@@ -113,7 +115,7 @@ class Storage:
         if volume is not None:
             name = volume["metadata"]["name"]
             self.volumes[name] = taken(volume, value)
-            is_attached = not is_shared and not any(source in volume["spec"] for source in UNATTACHED)
+            is_attached = not is_shared and is_attachable(volume, self._drivers)
             self._register(Claim(bound(value, name), "anywhere", is_attached, rejection=rejection))
         else:
             self._register(self._unbound(value, is_shared=is_shared)._replace(rejection=rejection))
@@ -126,17 +128,12 @@ class Storage:
         is_static = provisioner in NO_PROVISIONER or name not in self.classes
         if is_static and not was_bound and any(storage_class(each) == name for each in self.volumes.values()):
             return Claim(value, "anywhere", is_attached=not is_shared)
-        reach: Reach = "zone"
-        if provisioner in NO_PROVISIONER or any(part in provisioner for part in LOCAL):
-            reach = "node"
-        elif is_shared or any(part in provisioner for part in (*NETWORKED, *SHARED)):
-            reach = "anywhere"
-        is_attached = not is_shared and not any(part in provisioner for part in SHARED)
-        where = {"node": "stays on its node", "zone": "stays in its zone", "anywhere": "can be used in every zone"}[reach]
+        reach = find_reach(class_, is_shared=is_shared)
+        is_attached = not is_shared and attaches(provisioner, self._drivers)
         which = f"of the class {name}" if name else "without a class"
         attached = ", and is attached to one node at a time" if is_attached else ""
-        self.assumptions[f"A claim {which} gets a volume that {where}{attached}."] = None
-        is_immediate = reach == "zone" and class_.get("volumeBindingMode") != LATE and not was_bound
+        self.assumptions[f"A claim {which} gets a volume that {WHERE[reach]}{attached}."] = None
+        is_immediate = reach in ("zone", "two zones") and class_.get("volumeBindingMode") != LATE and not was_bound
         # The scheduler is to place the pod first wherever the order does not matter.
         stand_in = f"{ASSUMED}-{name}"
         self.classes[stand_in] = class_ | {"metadata": {"name": stand_in}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
@@ -163,9 +160,9 @@ def taken(volume: Json, claim: Json) -> Json:
     return volume | {"spec": volume["spec"] | {"claimRef": reference}, "status": {"phase": "Bound"}}
 
 
-def provisioned(name: str, label: str, value: str) -> Json:
-    """A volume that only the nodes with a label can use."""
-    terms = [{"matchExpressions": [{"key": label, "operator": "In", "values": [value]}]}]
+def provisioned(name: str, label: str, values: Sequence[str]) -> Json:
+    """A volume that only the nodes with one of these values of a label can use."""
+    terms = [{"matchExpressions": [{"key": label, "operator": "In", "values": [*values]}]}]
     return {"metadata": {"name": name}, "spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}}
 
 

@@ -78,38 +78,47 @@ def with_volumes(world: World, state: State, node: int, binding: Binding) -> tup
             host = world.hosts.all[state.nodes[node]]
             state = world.hosts.with_host(state, node, host._replace(claims=tuple(sorted([*host.claims, claim]))))
             writes.append(Write("provision", ref_of(claims[claim].object), detail=f"on {name}"))
-        elif claims[claim].reach == "zone" and world.topology.zones[zone]:
+        elif claims[claim].reach in ("zone", "two zones") and world.topology.zones[zone]:
             write, state = _in_zone(world, state, claim, zone)
             writes.append(write)
     return writes, state
 
 
 def _in_zone(world: World, state: State, claim: int, zone: int) -> tuple[Write, State]:
-    write = Write("provision", ref_of(world.inventory.storage.claims[claim].object), detail=f"in {world.topology.zones[zone]}")
+    detail = f"in {world.topology.zones[zone]}"
+    if any(claim in each for each in state.zones):
+        detail = f"the second replica of its volume {detail}"
+    write = Write("provision", ref_of(world.inventory.storage.claims[claim].object), detail=detail)
     zones = (*state.zones[:zone], tuple(sorted([*state.zones[zone], claim])), *state.zones[zone + 1 :])
     return write, state._replace(zones=zones)
 
 
 def _awaited_claim(world: World, state: State, pod: int) -> int | None:
-    """A claim of the pod whose volume is provisioned before the pod is scheduled, and has none yet."""
+    """A claim of the pod whose volume is provisioned before the pod is scheduled, and has none yet.
+
+    Or one whose second zone is still open. The driver chooses it with the first, but only the next pod can tell which it was.
+    """
     claims = world.inventory.storage.claims
     for claim in world.templates.of(pod).claims:
-        if claims[claim].is_immediate and not any(claim in each for each in state.zones) and _zones_for(world, claim):
+        count = sum(claim in each for each in state.zones)
+        lacks_first = count == 0 and claims[claim].is_immediate
+        lacks_second = count == 1 and claims[claim].reach == "two zones"
+        if (lacks_first or lacks_second) and _zones_for(world, state, claim):
             return claim
     return None
 
 
-def _zones_for(world: World, claim: int) -> list[int]:
+def _zones_for(world: World, state: State, claim: int) -> list[int]:
     storage, topology = world.inventory.storage, world.topology
     class_ = storage.classes[storage_class(storage.claims[claim].object)]
     zones = {
         zone for zone, node in zip(topology.zone_of, topology.nodes, strict=True) if allows(class_, node["metadata"]["labels"])
     }
-    return sorted([zone for zone in zones if topology.zones[zone]])
+    return sorted([zone for zone in zones if topology.zones[zone] and claim not in state.zones[zone]])
 
 
 def _provisions(world: World, state: State, claim: int) -> Iterator[Move]:
-    for zone in _zones_for(world, claim):
+    for zone in _zones_for(world, state, claim):
         write, after = _in_zone(world, state, claim, zone)
         yield Move("provisioner", (write,), after)
 

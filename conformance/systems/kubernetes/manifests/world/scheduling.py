@@ -202,9 +202,9 @@ class Scheduling:
         for number in template.claims:
             claim = storage.claims[number]
             name = dict(given).get(number) or claim.object["spec"].get("volumeName")
-            for _, label, value in [each for each in pins if each[0] == number]:
+            if places := [(label, value) for pinned, label, value in pins if pinned == number]:
                 name = f"provisioned-{number}"
-                volumes[name] = provisioned(name, label, value)
+                volumes[name] = provisioned(name, places[0][0], [value for _, value in places])
             own = [storage.volumes[name]] if name in storage.volumes else [] if name else storage.free_volumes(claim)
             volumes |= {each["metadata"]["name"]: each for each in own}
             claims.append(bound(claim.object, name) if name else claim.object)

@@ -118,7 +118,10 @@ class Topology:
     def _kind(self, node: Json, number: int) -> str:
         """Equal for nodes of a zone that the group cannot tell apart."""
         words, name, labels = self._likeness.words, node["metadata"]["name"], node["metadata"]["labels"]
-        if words is None or name in words or labels[HOSTNAME] in words or not self._is_hostname_unique or {"Gt", "Lt"} & {*words}:
+        if words is None or name in words or labels[HOSTNAME] in words or not self._is_hostname_unique:
+            return f"{number:09}"
+        # Gt and Lt tell numbers apart without naming them. All labels but these two are compared below.
+        if ("Gt" in words or "Lt" in words) and any(labels.get(key, "").isdecimal() for key in (HOSTNAME, ZONE)):
             return f"{number:09}"
         relevant = {key: value for key, value in labels.items() if key in words and key not in (HOSTNAME, ZONE)}
         taints = sorted([(each["key"], each.get("value", ""), each["effect"]) for each in node["spec"].get("taints") or ()])

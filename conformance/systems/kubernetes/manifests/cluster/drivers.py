@@ -1,0 +1,59 @@
+"""What is known of storage drivers: where the volumes of a class can be used, and whether they are attached to nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Literal
+
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
+
+Reach = Literal["node", "zone", "two zones", "anywhere"]
+LOCAL = ("local", "hostpath", "lvm", "zfs")
+NETWORKED = ("ceph", "rbd", "longhorn", "portworx")
+SHARED = ("nfs", "efs", "file", "smb")
+"""Parts of the names of provisioners whose volumes stay on a node, can be attached anywhere, or need no attaching."""
+UNATTACHED = ("nfs", "hostPath", "local", "cephfs", "azureFile", "glusterfs")
+GOOGLE = ("pd.csi.storage.gke.io", "kubernetes.io/gce-pd")
+AZURE = ("disk.csi.azure.com", "kubernetes.io/azure-disk")
+ALIBABA = ("diskplugin.csi.alibabacloud.com",)
+REPLICATED: tuple[tuple[tuple[str, ...], str, tuple[str, ...], Reach], ...] = (
+    (GOOGLE, "replication-type", ("regional-pd",), "two zones"),
+    (GOOGLE, "type", ("hyperdisk-balanced-high-availability",), "two zones"),
+    (AZURE, "skuname", ("premium_zrs", "standardssd_zrs"), "anywhere"),
+    (AZURE, "storageaccounttype", ("premium_zrs", "standardssd_zrs"), "anywhere"),
+    (ALIBABA, "type", ("cloud_regional_disk_auto",), "anywhere"),
+)
+"""Provisioners, a parameter of their classes, its values for a disk that is replicated across zones, and that disk's reach."""
+
+
+def find_reach(class_: Json, *, is_shared: bool) -> Reach:
+    """Return where a volume that is provisioned for a class can be used."""
+    provisioner = class_["provisioner"]
+    if provisioner in NO_PROVISIONER or any(part in provisioner for part in LOCAL):
+        return "node"
+    if is_shared or any(part in provisioner for part in (*NETWORKED, *SHARED)):
+        return "anywhere"
+    parameters = {name.lower(): value.lower() for name, value in (class_.get("parameters") or {}).items()}
+    for provisioners, name, values, reach in REPLICATED:
+        if provisioner in provisioners and parameters.get(name) in values:
+            return reach
+    return "zone"
+
+
+def attaches(provisioner: str, drivers: Mapping[str, Json]) -> bool:
+    """Return whether the volumes of a provisioner are attached to nodes.
+
+    Only the attach/detach controller keeps a ReadWriteOnce volume to one node, and it skips those of a CSIDriver with
+    `attachRequired: false` (pkg/volume/csi, CanAttach).
+    """
+    if provisioner in drivers:
+        return bool(drivers[provisioner]["spec"].get("attachRequired", True))
+    return not any(part in provisioner for part in SHARED)
+
+
+def is_attachable(volume: Json, drivers: Mapping[str, Json]) -> bool:
+    """Return whether a PersistentVolume is attached to the nodes that use it."""
+    if "csi" in volume["spec"]:
+        return attaches(volume["spec"]["csi"]["driver"], drivers)
+    return not any(source in volume["spec"] for source in UNATTACHED)

@@ -1,0 +1,49 @@
+"""Explores manifests from their file on, for the tests of single mechanisms."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import yaml
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.systems.kubernetes.manifests.test_events import outcome
+
+
+def read(objects: Sequence[Json], **options: Any) -> Problem:
+    text = yaml.safe_dump_all(objects, sort_keys=False).encode()
+    return Problem(read_inputs([Printed("shop.yaml", text)], Limits()).objects, **options)
+
+
+def service(name: str, **spec: Any) -> Json:
+    return b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 443}], **spec)
+
+
+def violated(found: Outcome) -> set[str]:
+    assert found.properties
+    assert "unknown" not in found.properties.values()
+    return {name for name, verdict in found.properties.items() if verdict == "violated"}
+
+
+def check(objects: Sequence[Json], event: str) -> set[str]:
+    """The properties that an event violates. Their counterexamples replay."""
+    return violated(outcome(read(objects), event))
+
+
+def explain(objects: Sequence[Json], event: str, name: str, **options: Any) -> tuple[str, list[str]]:
+    """What is said of the last state of a violation, and the fixes that were found for it."""
+    problem = read(objects, **options)
+    outcomes = explore(problem, [event]).outcomes
+    found = next(each for each in outcomes[0].counterexamples if each.violation.property == name)
+    suggestions = Adviser(problem, outcomes, Limits()).suggest(found, str)[0]
+    return "\n".join([found.violation.message, *ending(found)]), [each["what"] for each in suggestions]
