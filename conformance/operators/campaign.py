@@ -108,7 +108,7 @@ class Campaign(ABC):
         if any(map(self._spoils_tests, found)):
             self.stopped_by = "the plan fails without a fault"
         elif not any(write.point for record in self.samples for write in record.writes):
-            self.stopped_by = "the operator writes nothing in these steps"
+            self.stopped_by = f"{self.operator.title} writes nothing in these steps"
         elif not (self.options.replay or "").startswith(NO_FAULT):
             self._test([Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])])
             if self.options.has_pairs:
@@ -151,7 +151,7 @@ class Campaign(ABC):
 
     def _learn(self) -> dict[Order, list[Record]]:
         """Run the operator alone to learn how it starts, then the whole plan in each order."""
-        self._show("starting the operator")
+        self._show(f"starting {self.operator.title}")
         self._tester.prepare()
         [probed] = self._usable_outcomes([Task(OperatorTest(patience_s=1), self.reference, last=0)], jobs=1)
         self.probe = probed.record
@@ -279,7 +279,7 @@ class Campaign(ABC):
         if findings:
             self.ledger.failed(entry, Failure(record, outcome.broken, findings), is_replay=is_replay)
         elif is_replay and is_pass and self._was_impatient(entry, record):
-            note = f"some faults delay the operator's recovery by more than {self.patience_s:g} s"
+            note = f"some faults delay {self.operator.title}'s recovery by more than {self.patience_s:g} s"
             self._pass(entry, passed._replace(notes=[*passed.notes, note]))
         elif not is_replay and is_pass:
             self._pass(entry, passed)

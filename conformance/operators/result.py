@@ -75,7 +75,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     if violated:
         message = _caused(violated[0]) + (f" (and {counted(len(violated) - 1, 'more group')})" if violated[1:] else "")
     else:
-        message = "; ".join(gaps) or f"the operator withstands {covered}"
+        message = "; ".join(gaps) or f"{campaign.operator.title} withstands {covered}"
     entries = campaign.ledger.having(*DECIDED)
     details = {
         "tests": len(entries),
@@ -220,9 +220,9 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     if failed and not campaign.stopped_by and not any(each.denied for each in failed):
         yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     if samples and not any(record.elects_leader for record in samples):
-        yield "`pause` does not apply: the operator elects no leader"
+        yield f"`pause` and `freeze` do not apply: {campaign.operator.title} elects no leader"
     if samples and not any(record.stale_lists for record in samples):
-        yield "`stale-restart` does not apply: the operator never lists with resourceVersion=0"
+        yield f"`stale-restart` does not apply: {campaign.operator.title} never lists with resourceVersion=0"
     records = [*samples, *filter(None, [campaign.probe])]
     yield from dict.fromkeys(warning for record in records for warning in record.warnings)
     if campaign.probe and campaign.probe.fixed_ports:
@@ -231,7 +231,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     if addresses := sorted(
         {address for record in records for address, _ in record.listeners if not ip_address(address).is_loopback}
     ):
-        yield f"the operator listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
+        yield f"{campaign.operator.title} listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for each in passes for id_, _ in each.accepted}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
