@@ -73,6 +73,11 @@ def parse_event(text: str) -> tuple[Stage, ...]:
     return tuple(stages)
 
 
+def applies_change(event: str) -> bool:
+    """Whether an event has a rollout that applies the new version. All other events start from that version."""
+    return any("rollout" in stage.events or {*stage.events} == {"failover"} for stage in parse_event(event))
+
+
 def _require_known(name: str) -> None:
     if name == "install":
         raise InvalidInput("--event", None, "expected install alone or first, as in install,drain")

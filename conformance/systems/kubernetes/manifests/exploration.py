@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, reduce
 from itertools import count
 from typing import NamedTuple
 
@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.search.examination import GLANCE, Examination, examine
+from kubeproof.conformance.systems.kubernetes.manifests.starts import Start, find_starts
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -26,6 +27,7 @@ THOROUGH = 5_000_000
 """The effort of a search without a time limit: about a minute."""
 GROWTH = 8
 NAMES_MAX = 3
+SEVERITY = (Verdict.HOLDS, Verdict.UNKNOWN, Verdict.VIOLATED)
 
 
 class Task(NamedTuple):
@@ -72,28 +74,79 @@ def explore(
     explored. `effort` bounds each search; by default searches go on until the time limit, or for about a minute without one.
     """
     limits = limits or Limits()
-    stages = {event: parse_event(event) for event in events}
-    examiner = Examiner(problem, limits, reductions)
-    cluster = examiner.cluster
-    impossible = {event: reason for event, each in stages.items() if (reason := why_impossible(cluster.inventory, each))}
-    plan = _Plan(cluster, [event for event in stages if event not in impossible], only, is_grouped=reductions.groups)
+    campaigns = [_Campaign(start, limits, reductions) for start in find_starts(problem, events, only)]
     done = 0
     for units in _efforts(limits, effort):
-        tried: set[Task] = set()
-        while tasks := [each for each in plan.open_tasks() if each not in tried]:
-            tried.update(tasks)
-            total = done + len(tasks)
-            runner = executor if executor and len(tasks) > 1 else InProcess()
-            for task, examination in runner.over(examiner, [(each, units) for each in tasks], lambda: None):
-                plan.note(task, examination)
+        for campaign in campaigns:
+            for remaining in campaign.advance(units, executor):
                 done += 1
                 if progress:
-                    progress(done, total)
-        if not plan.open_tasks():
+                    progress(done, done + remaining)
+        if not any(each.plan.open_tasks() for each in campaigns):
             break
-    outcomes = [Outcome(each, {}, reasons=(impossible[each],)) if each in impossible else plan.outcome(each) for each in events]
-    possible = [each for event, each in stages.items() if event not in impossible]
-    return Exploration(tuple(outcomes), assumptions(cluster, possible), not_modelled(cluster.inventory), plan.groups())
+    return _combine([each.conclude() for each in campaigns], events)
+
+
+class _Campaign:
+    """The searches from one start."""
+
+    def __init__(self, start: Start, limits: Limits, reductions: Reductions) -> None:
+        self._start = start
+        self._examiner = Examiner(start.problem, limits, reductions)
+        cluster = self._examiner.cluster
+        self._impossible = {event: why_impossible(cluster.inventory, parse_event(event)) for event in start.events}
+        self._possible = [event for event, reason in self._impossible.items() if not reason]
+        self.plan = _Plan(cluster, self._possible, start.only, is_grouped=reductions.groups)
+
+    def advance(self, units: int, executor: Executor | None) -> Iterator[int]:
+        """Give each open task so much effort. After each one, yield how many are known to remain."""
+        tried: set[Task] = set()
+        while tasks := [each for each in self.plan.open_tasks() if each not in tried]:
+            tried.update(tasks)
+            runner = executor if executor and len(tasks) > 1 else InProcess()
+            examined = runner.over(self._examiner, [(each, units) for each in tasks], lambda: None)
+            for number, (task, examination) in enumerate(examined, 1):
+                self.plan.note(task, examination)
+                yield len(tasks) - number
+
+    def conclude(self) -> Exploration:
+        """Return what is known of the events of this start."""
+        cluster, outcomes = self._examiner.cluster, []
+        for event, reason in self._impossible.items():
+            outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.outcome(event)
+            marked = [replace(each, is_at_minimum=self._start.is_at_minimum) for each in outcome.counterexamples]
+            outcomes.append(replace(outcome, counterexamples=tuple(marked)))
+        assumed = *assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
+        return Exploration(tuple(outcomes), assumed, not_modelled(cluster.inventory), self.plan.groups())
+
+
+def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Exploration:
+    """Return what the explorations from several starts say together."""
+    outcomes = [outcome for each in explorations for outcome in each.outcomes]
+    return Exploration(
+        tuple([reduce(_add_outcome, [each for each in outcomes if each.event == event]) for event in events]),
+        tuple(dict.fromkeys([text for each in explorations for text in each.assumptions])),
+        tuple(dict.fromkeys([note for each in explorations for note in each.not_modelled])),
+        tuple(dict.fromkeys([group for each in explorations for group in each.groups])),
+    )
+
+
+def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
+    """A property holds if it does from both starts. Of two counterexamples for one object, the first one stays."""
+    verdicts = {**first.properties}
+    for name, verdict in other.properties.items():
+        verdicts[name] = max(verdict, verdicts.get(name, verdict), key=SEVERITY.index)
+    known = {(each.violation.property, each.violation.subject) for each in first.counterexamples}
+    new = [each for each in other.counterexamples if (each.violation.property, each.violation.subject) not in known]
+    return Outcome(
+        first.event,
+        verdicts,
+        (*first.counterexamples, *new),
+        tuple(dict.fromkeys([*first.notes, *other.notes])),
+        tuple(dict.fromkeys([*first.reasons, *other.reasons])),
+        first.states + other.states,
+        first.seconds + other.seconds,
+    )
 
 
 def _efforts(limits: Limits, effort: int | None) -> Iterator[int]:

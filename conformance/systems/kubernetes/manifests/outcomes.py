@@ -125,6 +125,8 @@ class Counterexample:
     """What is tried and rejected in the last state: evictions, and creations of pods."""
     loop: int | None = None
     """For `comes_to_rest`: the steps from this index on repeat for ever."""
+    is_at_minimum: bool = False
+    """Whether the steps start from the fewest replicas that the autoscalers may leave."""
 
 
 class Note(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -19,8 +19,18 @@ from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
 JOB_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
-PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler")
-"""What no longer counts if the new version lacks it. Other objects stay, as the old pods may need them."""
+PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
+"""What no longer counts if the new version lacks it."""
+STAYING = (
+    "Namespace",
+    "ServiceAccount",
+    "PriorityClass",
+    "RuntimeClass",
+    "StorageClass",
+    "PersistentVolume",
+    "PersistentVolumeClaim",
+)
+"""What the pods of the deployed version are installed with, even if the new version lacks it."""
 
 
 class Inventory:
@@ -70,10 +80,9 @@ class Inventory:
         owners = {ref for ref, each in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(each)}
         pods: dict[Ref, list[Json]] = {}
         for ref, pod in old.items():
-            if ref.kind == "Pod" and not has_ended(pod) and (owner := _owner(pod, given)) in owners:
+            if ref.kind == "Pod" and not has_ended(pod) and (owner := owner_of(pod, given)) in owners:
                 pods.setdefault(owner, []).append(pod)
-        autoscalers = self.of_kind("HorizontalPodAutoscaler")
-        limits = {_target(each): (each["spec"].get("minReplicas", 1), each["spec"]["maxReplicas"]) for each in autoscalers}
+        limits = limits_of(self.objects)
         for ref, value in given.items():
             if ref in owners:
                 installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
@@ -81,7 +90,7 @@ class Inventory:
                 if new is not old and ref in new and (ref.kind in ROLLING or installed is None):
                     updated = self._updated(installed, new[ref], limits.get(ref))
                 yield Workload(ref, installed, updated, new is old, tuple(pods.get(ref, ())), limits.get(ref))
-            elif ref.kind == "Pod" and not has_ended(value) and _owner(value, given) not in owners:
+            elif ref.kind == "Pod" and not has_ended(value) and owner_of(value, given) not in owners:
                 has_started = bool(controller_of(value)) or value.get("status", {}).get("phase") == "Running"
                 pod = value if has_started else self.api.defaulted(value)
                 yield Workload(ref, pod, pod, pods=(value,) if has_started else (), is_load=bool(controller_of(value)))
@@ -130,7 +139,7 @@ def _is_modelled(value: Json) -> bool:
     return value["kind"] != "ReplicaSet" or controller_of(value) is None
 
 
-def _owner(pod: Json, given: dict[Ref, Json]) -> Ref | None:
+def owner_of(pod: Json, given: dict[Ref, Json]) -> Ref | None:
     """The workload of a pod. The name of a ReplicaSet shows its Deployment, also if a dump lacks ReplicaSets."""
     owner = controller_of(pod)
     if owner is None or owner.kind != "ReplicaSet":
@@ -141,9 +150,15 @@ def _owner(pod: Json, given: dict[Ref, Json]) -> Ref | None:
     return Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix)) if owner.name.endswith(suffix) else owner
 
 
-def _target(autoscaler: Json) -> Ref:
-    target = autoscaler["spec"]["scaleTargetRef"]
-    return Ref(target["kind"], autoscaler["metadata"]["namespace"], target["name"])
+def limits_of(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
+    """The fewest and the most replicas of each workload that has an autoscaler."""
+    limits = {}
+    for each in objects:
+        if each["kind"] == "HorizontalPodAutoscaler":
+            spec = each["spec"]
+            target = Ref(spec["scaleTargetRef"]["kind"], each["metadata"]["namespace"], spec["scaleTargetRef"]["name"])
+            limits[target] = spec.get("minReplicas", 1), spec["maxReplicas"]
+    return limits
 
 
 def _without_generated_selector(value: Json) -> Json:

@@ -49,7 +49,7 @@ def incident(counterexample: Counterexample, places: Sequence[Place]) -> Json:
     start, steps = _after_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]
     texts = [*map(told, steps)]
-    first = _at_first(start, violation.workloads)
+    first = _at_first(start, violation.workloads, is_at_minimum=counterexample.is_at_minimum)
     last = [*ending(counterexample)]
     story = [*filter(None, [first]), *numbered(texts), *last]
     return {
@@ -166,7 +166,7 @@ def _after_installation(counterexample: Counterexample) -> tuple[Placement, Sequ
     return steps[count - 1].placement, steps[count:]
 
 
-def _at_first(start: Placement, workloads: Sequence[Ref]) -> str:
+def _at_first(start: Placement, workloads: Sequence[Ref], *, is_at_minimum: bool) -> str:
     zones = {node.name: node.zone for node in start.nodes}
     pods = [
         f"{pod.name} "
@@ -175,7 +175,8 @@ def _at_first(start: Placement, workloads: Sequence[Ref]) -> str:
         for pod in sorted(start.pods, key=lambda pod: (len(pod.name), pod.name))
         if pod.workload in workloads or not workloads
     ]
-    return f"at first: {some(pods)}" if pods else ""
+    when = "at first, at the autoscaler's minimum" if is_at_minimum else "at first"
+    return f"{when}: {some(pods)}" if pods else ""
 
 
 def ending(counterexample: Counterexample) -> Iterator[str]:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from itertools import count
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import limits_of
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
@@ -116,14 +117,16 @@ class _Case:
     def _more_replicas(self, ref: Ref) -> Iterator[Remedy]:
         if ref.kind not in ("Deployment", "StatefulSet", "ReplicaSet"):
             return
-        replicas = self._spec(ref).get("replicas", 1) + 1
-        changed = {ref: self._patched(ref, {"replicas": replicas})}
+        written = self._spec(ref).get("replicas", 1)
+        limits = limits_of(self.objects.values()).get(ref)
+        replicas = (max(1, limits[0]) if limits and self.counterexample.is_at_minimum else written) + 1
+        changed = {ref: self._patched(ref, {"replicas": replicas})} if replicas > written else {}
         for scaler in self._all("HorizontalPodAutoscaler", ref.namespace):
             spec = self._spec(scaler)
             if (spec["scaleTargetRef"]["kind"], spec["scaleTargetRef"]["name"]) == (ref.kind, ref.name):
-                limits = {name: max(replicas, spec.get(name, 1)) for name in ("minReplicas", "maxReplicas")}
-                changed[scaler] = self._patched(scaler, limits)
-        yield Remedy(f"run {replicas} replicas of {named(ref)}", changed)
+                raised = {name: max(replicas, spec.get(name, 1)) for name in ("minReplicas", "maxReplicas")}
+                changed[scaler] = self._patched(scaler, raised)
+        yield Remedy(f"run {'at least ' if limits else ''}{replicas} replicas of {named(ref)}", changed)
 
     def _protection(self, ref: Ref) -> Iterator[Remedy]:
         labels = self._spec(ref)["template"].get("metadata", {}).get("labels", {})

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions im
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor, InProcess
@@ -112,7 +113,8 @@ class _Reporter:
             run = str(Path(self.out, self._file_name(counterexample)))
             with replacing(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
-                runs.write(file, source, self.problem, counterexample, places)
+                problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
+                runs.write(file, source, problem, counterexample, places)
         suggestions, is_complete = self.adviser.suggest(counterexample, self._where) if self.adviser else ([], None)
         advice = {"suggestions": suggestions, "suggestions_complete": is_complete}
         return {**incident(counterexample, places), "counterexample": run, **advice}

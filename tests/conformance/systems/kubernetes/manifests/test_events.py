@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import Exami
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
+from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
@@ -31,7 +32,8 @@ def outcome(problem: Problem | Sequence[Json], event: str) -> Outcome:
     (found,) = explore(problem, [event]).outcomes
     for each in found.counterexamples:
         keys = [step.key for step in each.steps]
-        again = walk(problem, event, each.group, keys, each.violation.property, each.violation.subject)
+        start = derive_problem(problem, event, is_at_minimum=each.is_at_minimum)
+        again = walk(start, event, each.group, keys, each.violation.property, each.violation.subject)
         assert again is not None
         assert (again.violation, again.steps[-1:]) == (each.violation, each.steps[-1:])
     return found

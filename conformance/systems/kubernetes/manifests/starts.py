@@ -1,0 +1,115 @@
+"""Where each event starts: from which version, and with how many replicas. Each start is a problem of its own."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import STAYING, limits_of, owner_of
+from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+
+AFTER_CHANGE = "Events without a rollout start after the change, with the pods of changed templates placed anew."
+AT_MINIMUM = "Events also start with all autoscaled workloads at their minReplicas, or at 1 if that is 0."
+
+
+class Start(NamedTuple):
+    """A problem, and the events that start from it."""
+
+    problem: Problem
+    events: tuple[str, ...]
+    only: Collection[Ref]
+    """The workloads whose groups are explored. An empty collection stands for all."""
+    assumptions: tuple[str, ...] = ()
+    is_at_minimum: bool = False
+
+
+def find_starts(problem: Problem, events: Sequence[str], only: Collection[Ref] = ()) -> Iterator[Start]:
+    """Yield the starts of some events. The first one of each event has the replicas that are written."""
+    after = tuple([each for each in events if _starts_after_change(problem, each)])
+    others = tuple([each for each in events if each not in after])
+    written = []
+    if others:
+        written.append(Start(problem, others, only))
+    if after:
+        written.append(Start(apply_change(problem), after, only, (AFTER_CHANGE,)))
+    for start in written:
+        yield start
+        lowered = [ref for ref in _find_minimums(start.problem) if not only or ref in only]
+        concerned = tuple(filter(_starts_at_minimum, start.events))
+        if lowered and concerned:
+            yield Start(_scale_to_minimum(start.problem), concerned, lowered, (AT_MINIMUM,), is_at_minimum=True)
+
+
+def derive_problem(problem: Problem, event: str, *, is_at_minimum: bool) -> Problem:
+    """Return the problem in which the steps of a counterexample can be taken again."""
+    if _starts_after_change(problem, event):
+        problem = apply_change(problem)
+    return _scale_to_minimum(problem) if is_at_minimum else problem
+
+
+def apply_change(problem: Problem) -> Problem:
+    """Return the problem in which the new version has replaced the deployed one.
+
+    The pods of a dump stay unless a rollout replaces them. Accounts, classes and claims that the change prunes stay for the
+    installation, since the pods that run were created with them.
+    """
+    old = {ref_of(each): each for each in problem.old or ()}
+    new = {ref_of(each): each for each in problem.objects}
+    staying = []
+    for ref, value in old.items():
+        if ref in new:
+            continue
+        if not controller_of(value):
+            is_staying = ref.kind in STAYING
+        else:
+            owner = owner_of(value, old)
+            is_staying = owner not in old or (owner in new and _keeps_pods(old[owner], new[owner]))
+        if is_staying:
+            staying.append(value)
+    return replace(problem, objects=(*problem.objects, *staying), old=None)
+
+
+def _keeps_pods(old: Json, new: Json) -> bool:
+    spec = new.get("spec") or {}
+    if spec.get("paused") or (spec.get("updateStrategy") or {}).get("type") == "OnDelete":
+        return True
+    return bool(spec.get("template") == (old.get("spec") or {}).get("template"))
+
+
+def _starts_after_change(problem: Problem, event: str) -> bool:
+    return problem.old is not None and not applies_change(event)
+
+
+def _starts_at_minimum(event: str) -> bool:
+    """An installation has the replicas that are written, and the event `scale` tries all numbers itself."""
+    names = [name for stage in parse_event(event) for name in stage.events]
+    return bool(names) and "scale" not in names
+
+
+def _get_installed(problem: Problem) -> Iterable[Json]:
+    return problem.objects if problem.old is None else problem.old
+
+
+def _find_minimums(problem: Problem) -> dict[Ref, int]:
+    """Return the fewest replicas of each workload that is installed with more. Without a pod, nothing could be violated."""
+    limits = limits_of(_get_installed(problem))
+    minimums = {}
+    for value in _get_installed(problem):
+        if (ref := ref_of(value)) in limits:
+            minimum = max(1, limits[ref][0])
+            if value["spec"].get("replicas", 0) > minimum:
+                minimums[ref] = minimum
+    return minimums
+
+
+def _scale_to_minimum(problem: Problem) -> Problem:
+    minimums = _find_minimums(problem)
+    objects = tuple(
+        each | {"spec": each["spec"] | {"replicas": minimums[ref_of(each)]}} if ref_of(each) in minimums else each
+        for each in _get_installed(problem)
+    )
+    return replace(problem, objects=objects) if problem.old is None else replace(problem, old=objects)
