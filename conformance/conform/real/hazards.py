@@ -195,7 +195,7 @@ def find_exceeded_budget(observed: Observation) -> str | None:
     last = observed.changes[-1]
     if last.before is None or last.subresource != "eviction" or not fields.is_healthy(last.before):
         return None
-    healthy = sum(map(fields.is_healthy, observed.select("Pod")))
+    healthy = sum(fields.is_healthy(pod) and not fields.has_ended(pod) for pod in observed.select("Pod"))
     for budget in observed.select("PodDisruptionBudget"):
         required = budget["spec"]["minAvailable"]
         if healthy < required:

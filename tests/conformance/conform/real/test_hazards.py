@@ -104,6 +104,12 @@ CASES = {
 }
 
 
+def test_a_failed_pod_is_not_healthy_whatever_its_conditions_say():
+    observed = evict_one_of("a", "b")
+    observed.select("Pod")[0]["status"]["phase"] = "Failed"
+    assert CHECKS["exceeded_budget"](observed)
+
+
 def test_each_hazard_of_the_model_has_a_check():
     assert HAZARDS.keys() <= CHECKS.keys()
 
