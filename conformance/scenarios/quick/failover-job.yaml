@@ -4,4 +4,4 @@ options: {workload: job, fault: etcd-leader}
 expected: holds
 refines: [kubelets]
 distinct:
-  - {size: {}, states: 136}
+  - {size: {}, states: 122}

@@ -47,6 +47,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import READY, new
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.requests import NODES
+from kubeproof.impl.controllers.job import is_finished
 
 FAULTS, DELAYS = "faults", "delays"
 SYNC, BEGIN, STALE, CATCH_UP, ARRIVE, EXIT = "sync", "begin a sync", "stale sync", "catch up", "late request", "exit"
@@ -207,6 +208,8 @@ class Steps:
             *([FORMER] if MANAGER in state.past.former else []),
             *(self.settings.keepers if state.left.faults else ()),
         )
+        if move.effect is not None and _finishes_job(move.effect):
+            awaited |= {"jobs"}
         has_garbage = isinstance(self.settings.workload, DeletedReplicaSet)
         for task, collection, items in _missable(state.items, move.effect, has_garbage=has_garbage):
             for holder in holders:
@@ -301,6 +304,13 @@ def prefixes(effect: Effect) -> list[tuple[Effect, Items]]:
     writes = [number for number, each in enumerate(effect.exchanges) if each.has_changed]
     requests = [states.postponed(each) for each in effect.exchanges]
     return [(effect_of(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
+
+
+@cache
+def _finishes_job(effect: Effect) -> bool:
+    """Whether a controller has finished a Job. It skips that Job until it observes the write (finishedJobExpectations)."""
+    written = [each.served.after for each in effect.exchanges if each.has_changed and each.served.code < 400]
+    return any(each is not None and each.collection == "jobs" and is_finished(each.value) for each in written)
 
 
 def _blocks(delay: Delay, task: Task) -> bool:

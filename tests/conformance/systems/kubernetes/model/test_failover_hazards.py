@@ -25,7 +25,7 @@ CAUSES = {
     "exceeded_budget": "controller-manager-0, with a stale cache of pods, updates the status of PodDisruptionBudget web",
     "deleted_orphan": "the garbage collector in controller-manager-0 deletes pod web-1",
     "remaining_dependent": "with a stale cache of pods, removes ReplicaSet web",
-    "repeated_work": "with a stale cache of Jobs, creates pod web-2",
+    "repeated_work": "with a stale cache of Jobs, creates pod web-3",
 }
 
 
@@ -43,6 +43,10 @@ def test_a_scenario_reaches_the_hazard_and_its_control_does_not(hazard):
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
     control = explore_scenario(name, load(name).control(), Limits())
     assert (control.verdict, control.details["properties"][hazard]) == (Verdict.HOLDS, "holds")
+
+
+def test_a_controller_skips_a_job_that_it_has_finished_itself():
+    assert not explored(workload="job", fault="none", deletions=0).witnessed
 
 
 def test_a_requeue_would_keep_a_statefulset_from_staying_short():
