@@ -34,7 +34,10 @@ class RecordedStep(NamedTuple):
     def writes(self) -> list[Request]:
         """The writes that have an effect or fail. A real component need not send the others."""
         sent = [each for each in self.data.requests if find_target(each.method, each.path)]
-        return [each for each in sent if each.changed or each.code is None or each.code >= 400]
+        writes = [each for each in sent if each.changed or each.code is None or each.code >= 400]
+        # Whether a sync ends with an update of the status also depends on counts that a Run omits.
+        ends_in_conflict = len(writes) > 1 and writes[-1].code == 409 and writes[-1].path.endswith("/status")
+        return writes[:-1] if ends_in_conflict else writes
 
 
 class Counterexample(NamedTuple):

@@ -24,6 +24,12 @@ def test_the_model_supplies_the_data_that_an_earlier_run_lacks(tmp_path):
         read(tmp_path, [header, *old[1:]])
 
 
+def test_a_component_need_not_end_its_sync_with_a_status_that_conflicts(tmp_path):
+    last = read(tmp_path, find_lines("repeated_work", "workload=job", "fault=none")).steps[-1]
+    assert [request.code for request in last.data.requests] == [201, 409]
+    assert [request.code for request in last.writes] == [201]
+
+
 def test_etcd_has_several_members_only_if_some_are_lost(tmp_path):
     assert read(tmp_path, find_lines("outage", "fault=machine", "masters=2")).members == 2
     assert read(tmp_path, find_overcommitment()).members == 1
