@@ -5,40 +5,44 @@ hazards:
   replicas_not_exceeded: &surplus_pod
     when: [former-leader]
     effect: A former leader creates a pod that its successor has created, too.
-    see: failover.md
+    see: findings/former-leader.md
   replica_set: *surplus_pod
   surge_is_kept: &surge
     when: [former-leader]
     effect: A former leader enlarges a ReplicaSet by the cached sizes of the others, beyond maxSurge.
-    see: failover.md
+    see: findings/former-leader.md
   surge: *surge
   old_pods_go_when_spare: &unavailable
     when: [former-leader]
     effect: A former leader shrinks a ReplicaSet by the cached availability of the others, beyond maxUnavailable.
-    see: failover.md
+    see: findings/former-leader.md
   availability: *unavailable
   rolling_update:
     when: [former-leader]
     effect: A former leader enlarges a ReplicaSet of a Deployment that recreates, although another one has pods.
+    see: findings/former-leader.md
 
   # StatefulSets
   stateful_set:
     when: [former-leader]
     effect: A former leader deletes a pod that is wanted, since it caches earlier replicas or a predecessor of the same name.
-    see: failover.md
+    see: findings/former-leader.md
   ordinals_are_complete:
     when: [stale-cache]
     effect: >-
       No event of a claim starts a sync. So a pod that a former leader has deleted with its claim is not created again,
       and in 1.36 a StatefulSet waits for its backoff after its watch of claims has lagged.
+    see: findings/statefulset-missing-pod.md
 
   # DaemonSets
   one_daemon_per_node:
     when: [former-leader]
     effect: A former leader creates a pod for a node to which its successor has given one.
+    see: findings/former-leader.md
   daemons_stay_available:
     when: [former-leader]
     effect: Two leaders each delete a pod of another node for a rollout, beyond maxUnavailable.
+    see: findings/former-leader.md
 
   # Jobs
   job:
@@ -48,40 +52,45 @@ hazards:
   parallelism_is_kept:
     when: [former-leader]
     effect: A former leader creates a pod of a Job although one of its successor runs.
+    see: findings/former-leader.md
   completions_not_exceeded:
     when: [former-leader]
     effect: A former leader creates a pod for work that one of its successor has done.
+    see: findings/former-leader.md
 
   # Disruption budgets
   disruption:
     when: [former-leader]
     effect: A former leader that still caches an evicted pod allows one more eviction.
+    see: findings/former-leader.md
 
   # Garbage collection
   ownership:
     when: [stale-cache]
     effect: The garbage collector ends the orphaning of an owner before it has cached all dependents, and then deletes the others.
-    see: https://github.com/kubernetes/kubernetes/issues/26120
+    see: findings/garbage-collector-stale-graph.md
 
   # Nodes
   taints_follow_readiness:
     when: [error, restart]
     effect: The pods of an unreachable node stay ready if the controller does not learn that its update of the node has succeeded.
-    see: https://github.com/kubernetes/kubernetes/issues/125618
+    see: findings/node-pods-stay-ready.md
 
   # Quotas
   quotas_show_the_usage:
     when: [stale-cache]
     effect: A usage that was computed from a stale cache stays wrong until the next resync, for up to five minutes.
+    see: findings/quota-recount.md
 
   # The scheduler
   capacity_is_kept: &overcommitted
     when: [former-leader, stale-restart]
     effect: A scheduler that has not observed the binding of another one uses the same capacity again.
-    see: failover.md
+    see: findings/former-leader.md
   conditional_binding: *overcommitted
   filters: &disregarded
     when: [former-leader, stale-restart]
     effect: A scheduler that has not observed the binding of another one disregards the ports and anti-affinity of that pod.
+    see: findings/former-leader.md
   ports_are_exclusive: *disregarded
   anti_affinity_is_kept: *disregarded

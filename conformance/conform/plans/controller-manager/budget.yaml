@@ -22,3 +22,4 @@ hazards:
   allows_only_spare_pods:
     when: [former-leader]
     effect: A former leader that still caches an evicted pod allows one more eviction.
+    see: findings/former-leader.md

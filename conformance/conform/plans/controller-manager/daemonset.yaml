@@ -32,6 +32,8 @@ hazards:
   one_pod_on_a_node:
     when: [former-leader]
     effect: A former leader creates a pod for a node to which its successor has given one.
+    see: findings/former-leader.md
   one_pod_serves:
     when: [former-leader]
     effect: Two leaders each delete the pod of another node, so that none serves.
+    see: findings/former-leader.md

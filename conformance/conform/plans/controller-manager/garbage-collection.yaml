@@ -39,4 +39,4 @@ hazards:
   orphan_is_kept:
     when: [stale-cache]
     effect: The garbage collector deletes an orphan that it has not cached when its owner is deleted.
-    see: https://github.com/kubernetes/kubernetes/issues/26120
+    see: findings/garbage-collector-stale-graph.md

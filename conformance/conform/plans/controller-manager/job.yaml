@@ -24,6 +24,7 @@ hazards:
   one_pod_works:
     when: [former-leader]
     effect: A former leader creates a pod although one of its successor runs.
+    see: findings/former-leader.md
   successes_are_real:
     when: [former-leader]
     effect: A former leader counts a success twice, and completes the Job with work undone.
@@ -31,3 +32,4 @@ hazards:
   pods_are_released:
     when: [former-leader]
     effect: A pod that a former leader creates for a finished Job keeps its finalizer until it is deleted.
+    see: findings/former-leader.md

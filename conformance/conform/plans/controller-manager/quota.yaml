@@ -17,7 +17,8 @@ hazards:
   usage_is_not_too_low:
     when: [stale-cache]
     effect: The controller overwrites the usage with the count of its cached pods, so that more are admitted than the quota allows.
-    see: https://github.com/kubernetes/kubernetes/issues/123434
+    see: findings/quota-recount.md
   usage_is_exact:
     when: [stale-cache]
     effect: A usage that was computed from a stale cache stays wrong until the next resync, for up to five minutes.
+    see: findings/quota-recount.md

@@ -24,4 +24,4 @@ hazards:
   at_most_one_pod:
     when: [former-leader]
     effect: A former leader replaces the lost pod, too.
-    see: failover.md
+    see: findings/former-leader.md

@@ -35,7 +35,8 @@ hazards:
   updated_pods_stay:
     when: [former-leader]
     effect: The deletion of a pod has no uid, so that of a former leader hits the updated pod of the same name.
-    see: failover.md
+    see: findings/statefulset-deletion-by-name.md
   one_pod_serves:
     when: [former-leader]
     effect: A former leader repeats the deletions of the rollout without waiting for the pods, so that none serves.
+    see: findings/statefulset-deletion-by-name.md

@@ -15,4 +15,4 @@ hazards:
   node_is_not_overcommitted:
     when: [former-leader, stale-restart]
     effect: A scheduler that has not observed the binding of another one uses the same capacity, and the kubelet rejects the pod.
-    see: failover.md
+    see: findings/former-leader.md
