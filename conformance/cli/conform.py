@@ -92,6 +92,6 @@ def _list_plans(component: Component) -> None:
         click.echo(f"{name}: {title}\n    {path}")
 
 
-_add_command("controller-manager", "statefulset")
+_add_command("controller-manager", "statefulset-rollout")
 _add_command("scheduler", "binding")
 conform.add_command(store)
