@@ -25,6 +25,8 @@ USUAL = OF_KUBELET | {"topology.kubernetes.io/region": "region-1"}
 SIZE = {"cpu": "16", "memory": "64Gi", "ephemeral-storage": "500Gi", "pods": "110"}
 ZONES, NODES_MAX = 3, 5_000
 """Kubernetes supports no more nodes."""
+GENERATIONS = 4
+"""A rollout has two generations of pods. A concurrent drain or failover adds one, and a suggestion may add replicas."""
 
 Selection = Mapping[str, Sequence[str]]
 """The values of each label with which a pod is content."""
@@ -134,10 +136,10 @@ def _amounts(size: Mapping[str, str]) -> Amounts:
 
 
 def _roomy(demands: Sequence[_Demand]) -> dict[str, str]:
-    """A size at which capacity decides nothing: one node can take all pods twice, as at the height of a rollout."""
+    """A size at which capacity decides nothing: one node can take all pods, also at the height of a disturbed rollout."""
     total: Counter[str] = Counter()
     for pod, replicas in demands:
-        total.update({name: 2 * amount * (replicas or 1) for name, amount in (requests(pod) | {"pods": 1}).items()})
+        total.update({name: GENERATIONS * amount * (replicas or 1) for name, amount in (requests(pod) | {"pods": 1}).items()})
     usual = _amounts(SIZE)
     larger = {name: amount for name, amount in total.items() if amount > usual.get(name, 0)}
     return SIZE | {name: str(Quantity(amount * 10 ** (6 if name == "cpu" else 9))) for name, amount in larger.items()}

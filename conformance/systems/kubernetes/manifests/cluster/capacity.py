@@ -89,7 +89,9 @@ class Capacity:
         self._lowest_priority = min([priority for each in others for priority in demand.priorities[each]], default=None)
         for workload in others:
             self._add(workload, *demand.motion[stages][workload])
-        self.has_rivals = bool(+self._rivals or +self._reserved or (self._displaced and self._faults))
+        self.is_ample = self._fits_everywhere([(demand.requests[each], each.peak(stages)) for each in own])
+        """Whether each node can take all pods of the group together with all rivals. Then capacity decides nothing."""
+        self.has_rivals = not self.is_ample and bool(+self._rivals or +self._reserved or (self._displaced and self._faults))
         self.rival_weight: Memo[Request, float] = Memo(self._rival_weight)
         """The weight of all rivals against a request."""
         self.cost: Memo[tuple[str, Request], float] = Memo(self._cost)
@@ -120,6 +122,16 @@ class Capacity:
                 free[name] = free.get(name, 0) - amount
             if workload.ref.kind != "DaemonSet" and (workload.ref.kind != "Pod" or workload.is_load):
                 self._displaced.append((node, taken))
+
+    def _fits_everywhere(self, own: Sequence[tuple[Request, int]]) -> bool:
+        needed = self._reserved.copy()
+        pods = [*own, *self._rivals.items()]
+        if self._faults:
+            pods += [(request, 1) for _, request in self._displaced]
+        for request, count in pods:
+            for name, amount in request:
+                needed[name] += amount * count
+        return all(free.get(name, 0) >= needed[name] for free in self.free.values() for name, _ in self.own_request)
 
     def _rival_weight(self, request: Request) -> float:
         by_node: dict[str, list[Request]] = {}

@@ -48,7 +48,7 @@ def scheduler_moves(world: World, state: State, place: int, pod: int, nodes: Seq
             if (blocks[each], state.nodes[each]) == (blocks[place], state.nodes[place])
         ]
         nodes = [*nodes, *[each for each in twins[:1] if each not in nodes]]
-    if found.bindings and world.is_merged:
+    if found.bindings and world.is_merged and not world.scope.capacity.is_ample:
         _require_room(world, state, pod, [block for block, _ in found.bindings])
     for node in nodes if found.bindings else ():
         if (binding := found.bindings.get((blocks[node], seen[node]))) is not None:

@@ -106,9 +106,9 @@ class Traits:
     def terminating_takes_room(self) -> bool:
         """Whether a terminating pod may keep another one off a usable node."""
         is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
-        return is_replaced and (
-            self._capacity.has_rivals or any(self._capacity.slots(name) < self.peak for name in self._capacity.free)
-        )
+        if not is_replaced or self._capacity.is_ample:
+            return False
+        return self._capacity.has_rivals or any(self._capacity.slots(name) < self.peak for name in self._capacity.free)
 
     @property
     def can_merge(self) -> bool:
