@@ -37,7 +37,10 @@ def counterexample(search: Search, event: str, finding: Finding, path: Path) -> 
         if stage:
             run.begin_next()
         for wanted in states[1:]:
-            run.take(next(move for move in run.moves() if canonical(move.state) == wanted))
+            if isinstance(wanted, Move):
+                run.take(wanted)
+            else:
+                run.take(next(move for move in run.moves() if canonical(move.state) == wanted))
     while finding == RESTLESS and run.loop() is None:
         run.take(next(run.moves()))
     found = run.ended(finding)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, reduce
 from itertools import count
@@ -11,6 +11,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
@@ -35,6 +36,8 @@ class Task(NamedTuple):
 
     event: str
     workloads: tuple[int, ...]
+    services: tuple[Ref, ...] = ()
+    """If there are any, the workloads are several groups, and only the availability of these Services is examined."""
 
 
 class Examiner:
@@ -54,7 +57,8 @@ class Examiner:
     def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
         (task, units), (_, limits, reductions) = order, self._arguments
         workloads = [self.cluster.inventory.workloads[each] for each in task.workloads]
-        return task, examine(Scope(self.cluster, workloads, parse_event(task.event)), task.event, units, limits, reductions)
+        scope = Scope(self.cluster, workloads, parse_event(task.event))
+        return task, examine(scope, task.event, units, limits, reductions, task.services)
 
 
 def explore(
@@ -159,6 +163,19 @@ def _efforts(limits: Limits, effort: int | None) -> Iterator[int]:
         yield THOROUGH * GROWTH**power
 
 
+def _shared_services(
+    cluster: Cluster, tasks: Mapping[tuple[Workload, ...], Task], chosen: Collection[Task]
+) -> dict[Ref, list[Task]]:
+    """Return the Services that select pods of a chosen group and of others, with the tasks of all their groups."""
+    task_of = {workload: task for group, task in tasks.items() for workload in group}
+    shared = {}
+    for service, workloads in cluster.relations.backends().items():
+        members = sorted({task_of[each] for each in workloads if each in task_of})
+        if len(members) > 1 and any(each in chosen for each in members):
+            shared[service] = members
+    return shared
+
+
 class _Plan:
     """The tasks of all events, and what is known of each."""
 
@@ -168,6 +185,8 @@ class _Plan:
         numbers = {workload: number for number, workload in enumerate(self._workloads)}
         self._apart: dict[str, list[Task]] = {}
         self._together: dict[str, Task] = {}
+        self._shared: dict[str, dict[Ref, list[Task]]] = {}
+        """For each event the Services of several groups, with the tasks of those."""
         # Pods of other controllers stay load unless they can be preempted, or an invariant can see them.
         priorities, sees_all = cluster.demand.priorities, bool(cluster.inventory.problem.invariants)
         highest = max([each for workload, some in priorities.items() if not workload.is_load for each in some], default=0)
@@ -176,9 +195,12 @@ class _Plan:
             groups = cluster.relations.groups(parse_event(event))
             everything = {*involved, *[each for group in groups for each in group]}
             self._together[event] = Task(event, tuple(sorted([numbers[each] for each in everything])))
-            chosen = [group for group in groups if not only or any(each.ref in only for each in group)]
-            apart = [Task(event, tuple([numbers[each] for each in group])) for group in chosen]
+            tasks = {group: Task(event, tuple([numbers[each] for each in group])) for group in groups}
+            apart = [task for group, task in tasks.items() if not only or any(each.ref in only for each in group)]
             self._apart[event] = apart if is_grouped and not sees_all else [self._together[event]]
+            self._shared[event] = {}
+            if self._apart[event] == apart and len(parse_event(event)) > 1:
+                self._shared[event] = _shared_services(cluster, tasks, {*apart})
 
     def groups(self) -> tuple[tuple[Ref, ...], ...]:
         """The workloads that were explored together, in any event."""
@@ -200,10 +222,25 @@ class _Plan:
             together = self._together[event]
             if together in self._known and not self._known[together].unfinished:
                 continue
-            tasks += apart
-            if any(self._known[each].crowded for each in apart if each in self._known):
+            needed = [*apart, *self._for_services(event)]
+            tasks += needed
+            if any(self._known[each].crowded for each in needed if each in self._known):
                 tasks.append(together)
         return [each for each in dict.fromkeys(tasks) if self._is_open(each)]
+
+    def _for_services(self, event: str) -> list[Task]:
+        """The tasks for each shared Service that no group is known to keep available: its groups, then all of them as one."""
+        tasks: list[Task] = []
+        services: dict[tuple[int, ...], list[Ref]] = {}
+        for service, members in self._shared[event].items():
+            known = [self._known[each] for each in members if each in self._known]
+            if any(service in each.kept for each in known):
+                continue
+            tasks += members
+            if len(known) == len(members):
+                workloads = sorted([number for each in members for number in each.workloads])
+                services.setdefault(tuple(workloads), []).append(service)
+        return [*tasks, *[Task(event, workloads, tuple(some)) for workloads, some in services.items()]]
 
     def _is_open(self, task: Task) -> bool:
         known = self._known.get(task)
@@ -213,7 +250,8 @@ class _Plan:
 
     def outcome(self, event: str) -> Outcome:
         """What is known of an event."""
-        apart = {task: self._known[task] for task in self._apart[event]}
+        joint = [each for each in self._for_services(event) if each.services and each in self._known]
+        apart = {task: self._known[task] for task in (*self._apart[event], *joint)}
         whole = self._together[event]
         together = None if whole in apart else self._known.get(whole)
         everything = [*apart.values(), *[together] * bool(together)]

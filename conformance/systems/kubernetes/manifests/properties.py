@@ -97,7 +97,8 @@ class Judge:
             own = own or [each for each in pods if number in each[0].services]
             if any(is_ready for _, is_ready in own):
                 is_protected = any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
-                (promised if len(own) > 1 or is_protected or world.inventory.problem.single_replicas else single).append(number)
+                has_several = len(own) > 1 or ref_of(group.services[number]) in group.shared
+                (promised if has_several or is_protected or world.inventory.problem.single_replicas else single).append(number)
         promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()))
         return state._replace(agenda=agenda_of(world, stage), promise=promise)
 

@@ -1,6 +1,10 @@
 """Groups: the workloads that have to be explored together, because one reads or uses what another has.
 
 The capacity of nodes joins no workloads here. Whether it may get short is found out during the search (capacity.py).
+
+Neither does a Service, as no step reads its endpoints. The scheduler's default spreading uses its selector, but only together
+with that of the pod's ReplicaSet or StatefulSet. A Service of several groups is available if one of them always has a ready
+pod for it. If none does, they are explored together, for this Service alone (exploration.py).
 """
 
 from __future__ import annotations
@@ -12,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.daemon_pods import GENERATION_LABEL
@@ -40,6 +44,8 @@ class Group(NamedTuple):
     budgets: tuple[Json, ...]
     limited: frozenset[str]
     """The namespaces whose quotas may be used up."""
+    shared: frozenset[Ref]
+    """The Services that also select pods of other groups."""
 
 
 class Relations:
@@ -55,7 +61,7 @@ class Relations:
             (each, self._selected(selector_of(each["spec"].get("selector")), [each["metadata"]["namespace"]]))
             for each in inventory.budgets
         ]
-        self._links = [*[some for _, some in (*self._services, *self._budgets)], *self._by_selectors(), *self._by_sharing()]
+        self._links = [*self._by_services(), *[some for _, some in self._budgets], *self._by_selectors(), *self._by_sharing()]
         self.limited = cache(self._limited)
 
     def groups(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
@@ -77,7 +83,14 @@ class Relations:
         own = {each for each in workloads if not each.is_load}
         services = tuple([each for each, selected in self._services if not own.isdisjoint(selected)])
         budgets = tuple([each for each, selected in self._budgets if not own.isdisjoint(selected)])
-        return Group(tuple(workloads), services, budgets, self.limited(stages) & {each.ref.namespace for each in own})
+        limited = self.limited(stages) & {each.ref.namespace for each in own}
+        members = set(workloads)
+        shared = [ref_of(each) for each, selected in self._services if own & {*selected} and not members.issuperset(selected)]
+        return Group(tuple(workloads), services, budgets, limited, frozenset(shared))
+
+    def backends(self) -> dict[Ref, list[Workload]]:
+        """The workloads whose pods each Service may select."""
+        return {ref_of(service): selected for service, selected in self._services}
 
     def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
@@ -113,6 +126,12 @@ class Relations:
             if any(loose.matches(pod.labels) for pod in self._inventory.samples[workload])
             and (not names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in names))
         ]
+
+    def _by_services(self) -> Iterator[list[Workload]]:
+        """The default spreading of a pod without a ReplicaSet or StatefulSet counts all pods of its Services."""
+        for _, selected in self._services:
+            if any(each.ref.kind in ("Job", "Pod") for each in selected):
+                yield selected
 
     def _by_selectors(self) -> Iterator[list[Workload]]:
         """Affinity and spreading count other pods, in filters or in scores."""

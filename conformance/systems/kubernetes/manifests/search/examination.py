@@ -17,15 +17,19 @@ from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import c
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, applicable
+from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import find_bounds
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
+from kubeproof.conformance.systems.kubernetes.manifests.state import Promise
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 
 GLANCE = 100_000
 """The effort of a first search, after which random walks get their turn."""
 MERGED_MIN = 4 * GLANCE
+DIRECTED_MIN = 10 * GLANCE
+"""The directed walks of 100 pods take less."""
 
 
 @dataclass(frozen=True)
@@ -47,22 +51,32 @@ class Examination:
     """A limit that more effort would not lift."""
     states: int = 0
     seconds: float = 0.0
+    kept: frozenset[Ref] = frozenset()
+    """The Services, shared with other groups, for which this one always has a ready pod."""
 
 
-def examine(scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions) -> Examination:
-    """Examine a group, with so much effort for each search."""
-    return _Examiner(scope, units, limits, reductions).examined(event)
+def examine(
+    scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()
+) -> Examination:
+    """Examine a group, with so much effort for each search. With `services`, only whether these stay available."""
+    return _Examiner(scope, units, limits, reductions, services).examined(event)
 
 
 class _Examiner:
-    def __init__(self, scope: Scope, units: int, limits: Limits, reductions: Reductions) -> None:
+    def __init__(self, scope: Scope, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref]) -> None:
         self._scope, self._units, self._reductions = scope, units, reductions
         self._effort, self._began = Effort(limits), process_time()
         self._depth = scope.first_depth
         self._searches: list[Search] = []
-        self._suspects: Collection[Finding] | None = None
-        """All that may fail, once a search has shown that nothing else does."""
+        self._focus: list[Finding] = [("available", each) for each in services]
+        self._suspects: Collection[Finding] | None = self._focus or None
+        """All that may fail, once it is known that nothing else does."""
+        self._promises: Collection[Promise] | None = None
+        """All with which a stage can begin, once they are known."""
+        self._kept: set[Ref] = set()
         self._real: Search | None = None
+        self._walks_first = False
+        """Whether the suspects are likely to fail, in a world that is too large to search."""
         self._doubts = Doubts()
 
     def examined(self, event: str) -> Examination:
@@ -74,7 +88,7 @@ class _Examiner:
         self._effort.lift()
         paths = self._real.findings.paths if self._real else {}
         counterexamples = [
-            counterexample(self._real, event, *each) for each in paths.items() if self._real and each[0][0] != SINGLE_REPLICA
+            counterexample(self._real, event, *each) for each in paths.items() if self._real and self._is_reported(each[0])
         ]
         outages = {
             subject: None
@@ -104,10 +118,20 @@ class _Examiner:
             limit,
             sum(each.findings.states for each in self._searches),
             process_time() - self._began,
+            frozenset() if doubts.is_entangled or doubts.has_untried_victims else frozenset(self._kept),
         )
 
+    def _is_reported(self, finding: Finding) -> bool:
+        if self._focus:
+            return finding in self._focus
+        name, subject = finding
+        return name != SINGLE_REPLICA and subject not in self._scope.group.shared
+
     def _search(self) -> None:
-        if self._reductions.merging and self._scope.traits.can_merge:
+        if self._reductions.bounds and (bounds := find_bounds(self._scope, self._effort)):
+            self._suspect([*bounds.find_suspects()], [bounds.promise])
+        self._walks_first = self._suspects is not None
+        if self._suspects is None and self._reductions.merging and self._scope.traits.can_merge:
             with suppress(NeedsNodes):
                 self._narrow(self._searched("merged"))
         if self._suspects is not None and not self._suspects:
@@ -121,7 +145,17 @@ class _Examiner:
 
     def _narrow(self, search: Search) -> None:
         if search.findings.is_complete:
-            self._suspects = [each for each in search.findings.paths if each[0] != SINGLE_REPLICA]
+            self._suspect(search.findings.paths, search.findings.promises)
+
+    def _suspect(self, findings: Collection[Finding], promises: Collection[Promise]) -> None:
+        """Note that nothing but these findings can occur."""
+        self._suspects = [*filter(self._is_reported, findings)]
+        self._promises = promises
+        group = self._scope.group
+        for number, service in enumerate(map(ref_of, group.services)):
+            is_promised = all(number in each.services for each in promises)
+            if service in group.shared and is_promised and ("available", service) not in findings:
+                self._kept.add(service)
 
     def _searched(self, mode: Mode) -> Search:
         while True:
@@ -144,6 +178,10 @@ class _Examiner:
                 self._effort.allow(max(self._units, MERGED_MIN))
                 search.breadth_first(None)
             return
+        if self._walks_first:
+            with suppress(Exhausted):
+                self._effort.allow(max(self._units, DIRECTED_MIN))
+                search.walk_directed(self._suspects)
         for units in sorted({min(GLANCE, self._units), self._units}):
             with suppress(Exhausted):
                 self._effort.allow(units)
@@ -155,12 +193,14 @@ class _Examiner:
     def _checked(self, outages: Collection[Ref]) -> frozenset[str]:
         """A Service or budget counts if it had the pods that it needs, or if the search has not come so far."""
         checked = {*applicable(self._scope)}
-        finished = [each for each in self._searches if each.findings.is_complete]
-        if finished:
-            promises, services = finished[-1].findings.promises, self._scope.group.services
-            singles = {services[number]["metadata"]["name"] for each in promises for number in each.single_services}
-            if not any(each.services for each in promises) and singles <= {each.name for each in outages}:
+        if self._focus:
+            checked &= {"available"}
+        if self._promises is not None:
+            group = self._scope.group
+            promised = {ref_of(group.services[number]) for each in self._promises for number in each.services}
+            singles = {ref_of(group.services[number]) for each in self._promises for number in each.single_services}
+            if promised <= group.shared - self._kept and singles <= {*outages}:
                 checked.discard("available")
-            if not any(each.budgets for each in promises):
+            if not any(each.budgets for each in self._promises):
                 checked.discard("budget_kept")
         return frozenset(checked)

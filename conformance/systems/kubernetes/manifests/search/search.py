@@ -1,4 +1,4 @@
-"""The search of a world: breadth first, stage by stage, and by random walks where that does not finish."""
+"""The search of a world: breadth first, stage by stage, and by walks where that does not finish."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from random import Random
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
 from kubeproof.conformance.systems.kubernetes.manifests.properties import Judge
+from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import ORDERS, Directed, Erratic, Walker
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
@@ -20,9 +21,8 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 Finding = tuple[str, Ref | None]
 """A property, and the object for which it fails."""
 RESTLESS: Finding = "comes_to_rest", None
-Path = list[list[State]]
-"""For each stage the canonical states from its first one on."""
-GOES_ON = 10
+Path = list[list[State | Move]]
+"""For each stage its first state, followed by the canonical states of a search or by the moves of a walk."""
 WALK_STEPS = 40
 """A walk takes at most so many steps for each pod and node."""
 
@@ -85,6 +85,7 @@ class Search:
         self._graphs = [_Graph()]
         self._graphs[0].number(world.topology.canonical(self.first), -1)
         self._random = Random(world.inventory.problem.seed)
+        self._orders = [*ORDERS]
 
     def violations(self, stage: int, state: State, *, is_at_rest: bool) -> Sequence[Violation]:
         """The violations in a state. Those of the installation count only if that is the event."""
@@ -110,36 +111,38 @@ class Search:
                 self._find_restless(graph)
                 self._begin_next(graph)
 
-    def walk(self, wanted: Collection[Finding] | None) -> None:
-        """Take random walks until all is found. Raises Exhausted."""
-        canonical = self.world.topology.canonical
-        while not self.has_found(wanted):
-            state, path = canonical(self.first), []
-            # Most failures need some actors to be slow throughout, which a fair choice at each step hardly ever gives.
-            speeds: dict[str, float] = {}
-            for stage, moves in enumerate(self.moves):
-                path.append([state := self._begun(state, stage) if stage else state])
-                for _ in range(WALK_STEPS * (self.world.terminating_max + len(state.nodes))):
-                    move = self._any_move(moves.sources(state), speeds)
-                    is_at_rest = move is None or not (move.is_certain or any(each.is_certain for each in moves.necessary(state)))
-                    self._note(self.violations(stage, state, is_at_rest=is_at_rest), path)
-                    if move is None:
-                        break
-                    path[-1].append(state := canonical(move.state))
-                else:
-                    break
+    def walk_directed(self, wanted: Collection[Finding] | None) -> None:
+        """Take the directed walks that have not been taken, until all is found. Raises Exhausted."""
+        while self._orders and not self.has_found(wanted):
+            self.findings.states += self._walk(Directed(self.world, self._orders[0]), wanted)
+            del self._orders[0]
 
-    def _any_move(self, sources: list[tuple[str, Iterable[Move]]], speeds: dict[str, float]) -> Move | None:
-        random = self._random
-        for kind, _ in sources:
-            if kind not in speeds:
-                speeds[kind] = random.choice((0.02, 1, 1, 50))
-        for _, source in sorted(sources, key=lambda each: random.expovariate(speeds[each[0]])):
-            if moves := [*source]:
-                self.world.effort.spend(len(moves))
-                most = max(len(each.state.agenda) for each in moves)  # An upgrade is to go on for more than a few nodes.
-                return random.choices(moves, [GOES_ON if len(each.state.agenda) == most else 1 for each in moves])[0]
-        return None
+    def walk(self, wanted: Collection[Finding] | None) -> None:
+        """Take directed walks, then random ones, until all is found. Raises Exhausted."""
+        self.walk_directed(wanted)
+        while not self.has_found(wanted):
+            self._walk(Erratic(self.world, self._random), wanted)
+
+    def _walk(self, walker: Walker, wanted: Collection[Finding] | None) -> int:
+        """Walk through all stages, and return the number of steps."""
+        state = self.first
+        path: Path = []
+        for stage, moves in enumerate(self.moves):
+            state = self._begun(state, stage) if stage else state
+            path.append([state])
+            for _ in range(WALK_STEPS * (self.world.terminating_max + len(state.nodes))):
+                move = walker.choose(moves.sources(state))
+                is_at_rest = move is None or not (move.is_certain or any(each.is_certain for each in moves.necessary(state)))
+                self._note(self.violations(stage, state, is_at_rest=is_at_rest), path)
+                if self.has_found(wanted):
+                    return sum(map(len, path))
+                if move is None:
+                    break
+                path[-1].append(move)
+                state = move.state
+            else:
+                break
+        return sum(map(len, path))
 
     def _note(self, violations: Iterable[Violation], path: Path) -> None:
         for each in violations:

@@ -117,8 +117,9 @@ class Reconciling:
     def ways(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Sequence[Operation]]:
         """The operations of a reconcile that admission lets pass, for each way to break its ties."""
         plan = reconcile.plan
-        chosen = [[*self._choices(state, reconcile, tie, is_distinct)] for tie in plan.ties]
-        for choice in product(*chosen):
+        chosen = [self._choices(state, reconcile, tie, is_distinct) for tie in plan.ties]
+        # One tie among many pods can have millions of ways, which `product` would list before it yields the first.
+        for choice in zip(*chosen, strict=True) if len(chosen) == 1 else product(*chosen):
             operations = [*plan.operations, *chain.from_iterable(choice)] if choice else plan.operations
             admitted, rejection = self.admitted(state, reconcile, operations)
             if rejection and self._kinds[reconcile.workload] == "DaemonSet":

@@ -9,12 +9,14 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, Stage
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
+from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.daemon_pods import REQUIRED
 from kubeproof.impl.controllers.node_taints import taints_of
+from kubeproof.impl.controllers.stateful_set import NAME_LABEL, ORDINAL_LABEL
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
 from kubeproof.impl.scheduler.plugins.claims import claim_names
@@ -39,6 +41,8 @@ class Reductions(NamedTuple):
     """A step whose moment cannot matter is taken at once."""
     termination: bool = True
     """A deleted pod that nothing reads is gone at once."""
+    bounds: bool = True
+    """Properties of one workload with many equal pods are cleared by counting."""
 
 
 ALL = Reductions()
@@ -118,6 +122,57 @@ class Traits:
         words = self.words(is_hard_only=True)
         return is_placed_freely and is_quiet and not self._kinds & {"DaemonSet", "Pod"} and words is not None
 
+    @property
+    def keeps_pods_apart(self) -> bool:
+        """Whether a pod may keep others off its node, whatever the capacity."""
+        return self._excludes_on_node or any(affinity_of(pod).required_anti for pod in self._pods)
+
+    @property
+    def is_uniform(self) -> bool:
+        """Whether the group is one Deployment or StatefulSet of interchangeable pods, under one default event.
+
+        The arguments of search/bounds.py rest on this. They also assume that every pod is created, and becomes ready once it is
+        bound, whatever the other pods do. A mechanism that changes this has to be excluded here.
+        """
+        workload, *others = self._group.workloads
+        if others or workload.ref.kind not in ("Deployment", "StatefulSet") or workload.pods:
+            return False
+        if (
+            workload.installed is None
+            or workload.updated is None
+            or any(each["spec"].get("paused") for each in workload.versions)
+        ):
+            return False
+        if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or self._group.limited:
+            return False
+        return self._has_plain_nodes() and self._has_plain_claims() and all(map(_has_plain_rules, self._pods))
+
+    def _has_plain_nodes(self) -> bool:
+        """Whether all nodes are in service, and what they can take depends on no other workload."""
+        nodes, capacity = self._inventory.nodes, self._capacity
+        if self._names_nodes or self._has_expiring_taints or any(node["spec"].get("unschedulable") for node in nodes):
+            return False
+        if len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) < len(nodes):
+            return False
+        may_preempt = capacity.outranks_others(self._pods[0].priority)
+        return not capacity.has_rivals and not self.preempts and (capacity.is_ample or not may_preempt)
+
+    def _has_plain_claims(self) -> bool:
+        """Whether each volume is provisioned where its only pod is, or can be used by all pods at once."""
+        storage = self._inventory.storage
+        shared = {storage.number(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
+        for number in self._claims:
+            claim = storage.claims[number]
+            if claim.is_immediate or storage.free_volumes(claim):
+                return False
+            if number in shared and (claim.is_attached or claim.reach != "anywhere"):
+                return False
+            if number not in shared and claim.object["spec"].get("volumeName"):
+                return False
+        # Claims that are given may differ from those that the StatefulSet would create.
+        given = {storage.number(*key_of(each)) for each in self._inventory.of_kind("PersistentVolumeClaim")}
+        return given.intersection(self._claims) <= shared
+
     def creates_at_once(self, stage: Stage) -> bool:
         """Whether the moment at which a ReplicaSet creates a pod cannot matter: the pod may just as well stay pending.
 
@@ -158,6 +213,14 @@ def _revisions(pods: tuple[Json, ...]) -> Iterator[object]:
     for pod in pods:
         labels = pod["metadata"].get("labels") or {}
         yield labels.get("pod-template-hash"), labels.get("controller-revision-hash")
+
+
+def _has_plain_rules(pod: PodInfo) -> bool:
+    """Whether no rule names single pods, and no hard one relates pods but by spreading them or by keeping them off a node."""
+    affinity = affinity_of(pod)
+    words = {*words_in([pod.spec.get("affinity"), pod.spec.get("topologySpreadConstraints")])}
+    is_apart = all(term.key == HOSTNAME for term in affinity.required_anti)
+    return is_apart and not affinity.required and words.isdisjoint((NAME_LABEL, ORDINAL_LABEL))
 
 
 def _has_disks(pod: PodInfo) -> bool:

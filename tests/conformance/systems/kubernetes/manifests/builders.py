@@ -81,3 +81,8 @@ def running(owner: Json, name: str, node: str, *, is_ready: bool = True) -> Json
         "ownerReferences": [reference | {"apiVersion": "apps/v1", "uid": own, "controller": True}],
     }
     return pod | {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}}
+
+
+def claim_template(storage_class: str) -> Json:
+    spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": storage_class, "resources": {"requests": {"storage": "1Gi"}}}
+    return {"metadata": {"name": "data"}, "spec": spec}

@@ -53,3 +53,44 @@ def test_reductions_change_no_finding(seed: int) -> None:
         expected = findings(problem, event, NONE)
     assert findings(problem, event, ALL) == expected
     assert findings(problem, event, NONE._replace(**{Reductions._fields[seed % len(ALL)]: True})) == expected
+
+
+def share_a_service(objects: list[Json]) -> list[Json]:
+    for each in objects:
+        if "template" in each.get("spec", {}):
+            each["spec"]["template"]["metadata"]["labels"]["ring"] = "member"
+    return [*objects, b.namespaced("Service", "ring", selector={"ring": "member"})]
+
+
+@pytest.mark.parametrize("seed", sample(range(80), range(6)))
+def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
+    random, expected = Random(seed), None
+    while expected is None:
+        workloads = [*random_workload(random, "a", random.choice([1, 2])), *random_workload(random, "b", 1)]
+        nodes = b.nodes(random.choice([2, 3]), 2, random.choice([4, 16]))
+        problem = Problem((*nodes, b.priority_class("high", 9), *share_a_service(workloads)))
+        event = random.choice(EVENTS[1:])
+        expected = findings(problem, event, NONE)
+    assert findings(problem, event, ALL) == expected
+
+
+@pytest.mark.parametrize(("zone", "verdict"), [("z0", "violated"), ("z1", "holds")])
+def test_a_shared_service_is_lost_only_if_its_groups_can_fail_together(zone: str, verdict: str) -> None:
+    workloads = [b.workload(name, 1, pod={"nodeSelector": {b.ZONE: each}}) for name, each in (("a", "z0"), ("b", zone))]
+    problem = Problem((*b.nodes(4, 2), *share_a_service(workloads)))
+    (outcome,) = explore(problem, ["drain"]).outcomes
+    assert outcome.properties["available"] == verdict
+
+
+def test_a_shared_service_that_one_group_keeps_joins_none() -> None:
+    workloads = [b.workload(name, 3, pod=b.apart(name)) for name in "abc"]
+    exploration = explore(Problem((*b.nodes(6), *share_a_service(workloads))), ["drain"])
+    assert exploration.outcomes[0].properties["available"] == "holds"
+    assert [len(each) for each in exploration.groups] == [1, 1, 1]
+
+
+def test_capacity_joins_no_workloads_if_each_node_can_take_all_pods() -> None:
+    workloads = [b.workload(name, 2, cpu=4) for name in "abc"]
+    exploration = explore(Problem((*b.nodes(6, cpu=48), *workloads)), ["rollout"])
+    assert {*exploration.outcomes[0].properties.values()} == {"holds"}
+    assert [len(each) for each in exploration.groups] == [1, 1, 1]

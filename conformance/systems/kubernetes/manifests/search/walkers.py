@@ -1,0 +1,89 @@
+"""Walkers choose the steps of a walk. They find violations in worlds that are too large to search, and clear nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import islice
+from random import Random
+from typing import Protocol
+
+from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, PHASE, READY, UP, Move
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+
+Sources = Sequence[tuple[str, Iterable[Move]]]
+"""The moves of a state by the kind of their actor."""
+CONTROLLERS = "controllers"
+"""Stands for all kinds of actors that an order does not name."""
+ORDERS = (
+    ("event", "nodes", CONTROLLERS, "terminating", "scheduler", "running"),
+    ("scheduler", "running", "terminating", "event", CONTROLLERS, "nodes"),
+)
+"""In the first, pods go as early as they can, and come as late. In the second, each is replaced before the next one goes."""
+GOES_ON = 10
+"""So much more likely does a random walk upgrade another node than it ends the upgrade."""
+WAYS_MAX = 50
+"""A random walk chooses among the first so many ways of a controller to break a tie."""
+
+
+class Walker(Protocol):
+    """The choices of one walk."""
+
+    def choose(self, sources: Sources) -> Move | None:
+        """Return one of the moves, or None if there is none."""
+
+
+class Directed:
+    """Lets the first actor of an order act that can, puts pods on as few nodes as it can, and disrupts the fullest ones.
+
+    With many pods, chance hardly ever gives such a run.
+    """
+
+    def __init__(self, world: World, order: Sequence[str]) -> None:
+        self._world = world
+        self._ranks = {kind: rank for rank, kind in enumerate(order)}
+        self._disruptions = 0
+
+    def choose(self, sources: Sources) -> Move | None:
+        """Return one of the moves, or None if there is none."""
+        if self._ranks["scheduler"] < self._ranks[CONTROLLERS]:
+            sources = sources[::-1]  # The latest ReplicaSet then creates its pods before an old one deletes any.
+        for kind, source in sorted(sources, key=lambda each: self._ranks.get(each[0], self._ranks[CONTROLLERS])):
+            if kind == "event":
+                move = max(source, key=self._count_disrupted, default=None)
+                self._disruptions += move is not None
+            elif kind == "nodes" and self._disruptions >= len(self._world.topology.nodes):
+                move = min(source, key=lambda each: len(each.state.agenda), default=None)  # It ends an upgrade.
+            else:
+                move = next(iter(source), None)
+            if move:
+                return move
+        return None
+
+    def _count_disrupted(self, move: Move) -> int:
+        hosts = [self._world.hosts.all[number] for number in move.state.nodes]
+        return sum(pod & PHASE in (READY, AVAILABLE) for host in hosts if host.phase != UP for pod in host.pods)
+
+
+class Erratic:
+    """Chooses at random, with a speed for each kind of actor.
+
+    Most failures need some actors to be slow throughout, which a fair choice at each step hardly ever gives.
+    """
+
+    def __init__(self, world: World, random: Random) -> None:
+        self._effort = world.effort
+        self._random = random
+        self._speeds: dict[str, float] = {}
+
+    def choose(self, sources: Sources) -> Move | None:
+        """Return one of the moves, or None if there is none."""
+        random = self._random
+        for kind, _ in sources:
+            if kind not in self._speeds:
+                self._speeds[kind] = random.choice((0.02, 1, 1, 50))
+        for kind, source in sorted(sources, key=lambda each: random.expovariate(self._speeds[each[0]])):
+            if moves := [*islice(source, WAYS_MAX if kind.endswith("-controller") else None)]:
+                self._effort.spend(len(moves))
+                most = max(len(each.state.agenda) for each in moves)
+                return random.choices(moves, [GOES_ON if len(each.state.agenda) == most else 1 for each in moves])[0]
+        return None
