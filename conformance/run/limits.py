@@ -78,6 +78,11 @@ class Limits:
         """Return whether work that continues until a limit is reached would ever stop."""
         return self._deadline is not None
 
+    @property
+    def has_memory_limit(self) -> bool:
+        """Return whether the memory is limited."""
+        return self._memory_limit_mb is not None
+
     def check(self) -> None:
         """Raise LimitReached if a limit is exceeded. It costs some microseconds, so call it every few hundred events."""
         if self._deadline is not None and time.monotonic() > self._deadline:

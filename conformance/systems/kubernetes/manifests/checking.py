@@ -46,7 +46,7 @@ def results_of(
     try:
         inputs = _inputs(settings, limits, invariants, accepted)
     except LimitReached as limit:
-        return [Result(settings.subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)]
+        return [_stopped(settings, limit, begun)]
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise accept nothing, without a word.
         _require_known(acceptance, names)
@@ -68,10 +68,16 @@ def results_of(
         return check_manifests(
             settings.subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
         )
+    except LimitReached as limit:
+        return [_stopped(settings, limit, begun)]
     except InvalidInput as error:  # The exploration knows objects by their names only.
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].invalid(f"{where}: {problem_}") if len(origins) == 1 else error from None
+
+
+def _stopped(settings: Settings, limit: LimitReached, begun: float) -> Result:
+    return Result(settings.subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
 
 
 def _inputs(settings: Settings, limits: Limits, invariants: Sequence[Invariant], accepted: Iterable[Acceptance]) -> Inputs:

@@ -8,7 +8,7 @@ from functools import cached_property, reduce
 from itertools import count
 from typing import NamedTuple
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
@@ -52,10 +52,16 @@ class Examiner:
     @cached_property
     def cluster(self) -> Cluster:
         """What all tasks share."""
-        return Cluster(self._arguments[0])
+        return Cluster(*self._arguments[:2])
 
     def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
         (task, units), (_, limits, reductions) = order, self._arguments
+        try:
+            limits.check()
+        except LimitReached as limit:
+            # Even to find out which properties apply would take too long for thousands of tasks.
+            names = [*PROPERTIES, *[each.name for each in self.cluster.inventory.problem.invariants]]
+            return task, Examination(frozenset(["pods_placed"]), unfinished=frozenset(names), limit=str(limit))
         workloads = [self.cluster.inventory.workloads[each] for each in task.workloads]
         scope = Scope(self.cluster, workloads, parse_event(task.event))
         return task, examine(scope, task.event, units, limits, reductions, task.services)
@@ -72,7 +78,9 @@ def explore(
     reductions: Reductions = ALL,
     effort: int | None = None,
 ) -> Exploration:
-    """Find out what each event can do. A limit that is reached gives the verdict `unknown`. Raises InvalidInput.
+    """Find out what each event can do. A limit that is reached gives the verdict `unknown`.
+
+    Raises InvalidInput, and LimitReached if the objects cannot even be admitted within the limits.
 
     `progress` is told how many tasks are done, and how many there are. With `only`, just the groups of these workloads are
     explored. `effort` bounds each search; by default searches go on until the time limit, or for about a minute without one.
@@ -287,9 +295,8 @@ class _Plan:
                 unknown = unknown.union(*[each.checked for each in apart.values()])
             if examination.unfinished:
                 cause = examination.limit or "a longer --time-limit lets it continue"
-                reasons.setdefault(
-                    f"the search of {{}} did not finish, and random walks found nothing more ({cause})", []
-                ).append(task)
+                walks = ", and random walks found nothing more" if examination.states else ""
+                reasons.setdefault(f"the search of {{}} did not finish{walks} ({cause})", []).append(task)
             elif examination.crowded:
                 text = (
                     "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"

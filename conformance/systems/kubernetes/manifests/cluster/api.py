@@ -7,6 +7,7 @@ from collections.abc import Generator, Iterable, Sequence
 from random import Random
 from typing import Any
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.manifests.state import LONG_AGO, NOW, BudgetStatus
@@ -48,12 +49,15 @@ STORED = (
 """The kinds that admission reads, in the order in which they are created."""
 CREATED, CONFLICT = 201, 409
 SUBJECT = "evicted"
+CHECK_EVERY = 100
 
 
 class Api:
-    """A server with the objects that admission reads. Calls leave it as it was."""
+    """A server with the objects that admission reads. Calls leave it as it was, and raise LimitReached."""
 
-    def __init__(self, objects: Sequence[Json]) -> None:
+    def __init__(self, objects: Sequence[Json], limits: Limits | None = None) -> None:
+        self._limits = limits or Limits()
+        self._requests = 0
         self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES)
         self._prepared: set[tuple[str, str]] = set()
         self._admitted: dict[str, Json | str] = {}
@@ -66,6 +70,9 @@ class Api:
 
     def handle(self, request: Request, *, is_dry_run: bool = False) -> Response:
         """Send a request to the server."""
+        self._requests += 1
+        if self._requests % CHECK_EVERY == 0:
+            self._limits.check()
         return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request)
 
     def namespaces(self) -> list[Json]:

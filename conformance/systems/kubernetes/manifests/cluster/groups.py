@@ -95,7 +95,8 @@ class Relations:
     def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
         api, namespaces = self._inventory.api, self._inventory.api.quotas.keys() & self._by_namespace.keys()
-        return frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
+        unbounded = {each.ref.namespace for each in self._inventory.workloads if each.is_too_large(stages)}
+        return frozenset([each for each in namespaces if each in unbounded or api.exceeds_quota(each, self._most(each, stages))])
 
     def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[Json]:
         # A pod on a node that is drained or lost uses quota while its replacement is created.
@@ -172,6 +173,6 @@ def claims_of(inventory: Inventory, workload: Workload) -> list[int]:
     names = [name for pod in inventory.samples[workload] for name in claim_names(pod)]
     for value in workload.versions if workload.ref.kind == "StatefulSet" else ():
         start = (value["spec"].get("ordinals") or {}).get("start", 0)
-        count = max(workload.replicas(()), workload.limits[1] if workload.limits else 0, len(workload.pods))
+        count = workload.count_ordinals(is_scaled=True)
         names += [name for ordinal in range(start, start + count) for name in claims_of_ordinal(value, ordinal).values()]
     return sorted({inventory.storage.number(workload.ref.namespace, name) for name in names})

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from functools import cached_property
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
@@ -36,7 +37,7 @@ STAYING = (
 class Inventory:
     """All that the groups of a problem share. Raises InvalidInput for objects that the API server rejects."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
         self.problem = problem
         new = {ref_of(each): each for each in problem.objects if is_built_in(each)}
         old = new if problem.old is None else {ref_of(each): each for each in problem.old if is_built_in(each)}
@@ -44,7 +45,7 @@ class Inventory:
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [each for ref, each in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
-        self.api = Api(self.objects)
+        self.api = Api(self.objects, limits)
         self.nodes = [_node(each) for each in self.of_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")

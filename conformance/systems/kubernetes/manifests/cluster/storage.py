@@ -62,9 +62,9 @@ class Storage:
                 self._add(api.defaulted(each))
         versions = [(workload, value) for workload in workloads for value in workload.versions]
         for workload, value in versions:
-            self._add_of_pods(value, workload.replicas(()))
+            self._add_of_pods(value, workload.count_ordinals(is_scaled=False))
         for workload, value in versions:  # after all others, so that claims which may never exist use no quota
-            self._add_of_pods(value, max(workload.limits[1] if workload.limits else 0, len(workload.pods)))
+            self._add_of_pods(value, workload.count_ordinals(is_scaled=True))
         for _, value in versions:
             self._add_missing(value)
 

@@ -13,6 +13,8 @@ ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
 KINDS = (*ROLLING, "ReplicaSet", "Job", "Pod")
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 NEVER_READY = "kubeproof.io/never-ready"
+REPLICAS_MAX = 2_000
+"""A workload with more is not explored. One reconcile reads all its pods, and cannot be interrupted by a limit."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -60,6 +62,17 @@ class Workload:
         if self.limits and any("scale" in stage.events for stage in stages):
             wanted.append(self.limits[1])
         return int(max(wanted))
+
+    def count_ordinals(self, *, is_scaled: bool) -> int:
+        """Return for how many pods of a StatefulSet a search may need claims, at first or with its autoscaler and its dump."""
+        counts = [self.replicas(())]
+        if is_scaled:
+            counts += [self.limits[1] if self.limits else 0, len(self.pods)]
+        return max([count for count in counts if count <= REPLICAS_MAX], default=0)
+
+    def is_too_large(self, stages: Sequence[Stage]) -> bool:
+        """Return whether it has more pods during an event than can be explored."""
+        return max(self.replicas(stages), len(self.pods)) > REPLICAS_MAX
 
     def peak(self, stages: Sequence[Stage]) -> int:
         """The most pods that take room on usable nodes at once, terminating ones included; for a DaemonSet, on each node."""

@@ -13,6 +13,7 @@ from math import inf
 from time import process_time
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import REPLICAS_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
@@ -59,6 +60,10 @@ def examine(
     scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()
 ) -> Examination:
     """Examine a group, with so much effort for each search. With `services`, only whether these stay available."""
+    for workload in scope.group.workloads:
+        if workload.is_too_large(scope.stages):
+            checked = frozenset(applicable(scope))
+            return Examination(checked, unfinished=checked, limit=f"{workload.ref} has more than {REPLICAS_MAX:,} pods")
     return _Examiner(scope, units, limits, reductions, services).examined(event)
 
 
@@ -87,9 +92,15 @@ class _Examiner:
             limit = str(reached)
         self._effort.lift()
         paths = self._real.findings.paths if self._real else {}
-        counterexamples = [
-            counterexample(self._real, event, *each) for each in paths.items() if self._real and self._is_reported(each[0])
-        ]
+        counterexamples: list[Counterexample] = []
+        untold = set()
+        for finding in filter(self._is_reported, paths):
+            assert self._real is not None
+            try:
+                counterexamples.append(counterexample(self._real, event, finding, paths[finding]))
+            except LimitReached:
+                limit = limit or "a limit was reached while a counterexample was written"
+                untold.add(finding[0])
         outages = {
             subject: None
             for each in self._searches[-1:]
@@ -112,7 +123,7 @@ class _Examiner:
             checked,
             tuple(counterexamples),
             tuple(outages),
-            frozenset() if is_finished else open_,
+            (frozenset() if is_finished else open_) | untold,
             crowded,
             doubts.is_entangled,
             limit,

@@ -76,6 +76,7 @@ class Narration:
     def placement(self) -> Placement:
         """Where the pods are now."""
         world = self._world
+        world.effort.spend(len(self._pods) + len(self._order))
         nodes = [
             NodeView(
                 world.topology.names[node],

@@ -156,7 +156,6 @@ class Search:
             number = graph.expanded
             state = graph.states[number]
             moves = necessary(state)
-            self.world.effort.spend(len(moves))
             is_at_rest = not any(move.is_certain for move in moves)
             new = [
                 each

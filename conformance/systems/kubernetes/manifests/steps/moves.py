@@ -41,8 +41,14 @@ class Moves:
         self._world.effort.spend(3 + len(pods) // 4)
         reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
         if move := self._at_once(state, pods, reconciles):
+            self._world.effort.spend(1)
             return [move]
-        return [move for _, source in self._sources(state, pods, reconciles) for move in source]
+        moves = []
+        for _, source in self._sources(state, pods, reconciles):
+            for move in source:
+                self._world.effort.spend(1)  # One state can have more moves than fit into the memory.
+                moves.append(move)
+        return moves
 
     def sources(self, state: State) -> list[tuple[str, Iterable[Move]]]:
         """All moves by the kind of their actor. They are computed only when they are asked for."""

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Relations
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -44,8 +45,8 @@ SPARE_DEPTH = 3
 class Cluster:
     """What is derived from a problem once, for all groups and events."""
 
-    def __init__(self, problem: Problem) -> None:
-        self.inventory = Inventory(problem)
+    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
+        self.inventory = Inventory(problem, limits)
         self.relations = Relations(self.inventory)
         self.demand = Demand(self.inventory)
 

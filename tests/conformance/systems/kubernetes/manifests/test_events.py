@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
@@ -203,10 +203,25 @@ def test_invariants_hold_always_or_at_rest() -> None:
 
 def test_an_unfinished_search_is_unknown_except_for_what_walks_find() -> None:
     problem = Problem((*b.nodes(6), b.workload("web", 16), b.service("web")))
-    (found,) = explore(problem, ["upgrade"], effort=12_000).outcomes
+    (found,) = explore(problem, ["upgrade"], effort=12_000, reductions=ALL._replace(bounds=False)).outcomes
     assert (found.properties["available"], found.properties["pods_placed"], len(found.reasons)) == ("violated", "unknown", 1)
     (stopped,) = explore(problem, ["upgrade"], Limits(0)).outcomes
     assert {*stopped.properties.values()} == {"unknown"}
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
+    spec = {"podManagementPolicy": "Parallel", "volumeClaimTemplates": [b.claim_template("ssd")]} if kind == "StatefulSet" else {}
+    quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "10"})
+    found = outcome([*b.nodes(3), quota, b.workload("web", 2_000_000_000, kind, **spec), b.service("web")], "rollout")
+    assert {*found.properties.values()} == {"unknown"}
+    assert found.reasons == (f"the search of {kind} web did not finish ({kind} web has more than 2,000 pods)",)
+
+
+def test_a_limit_stops_the_admission_of_many_objects() -> None:
+    workload = b.workload("web", 2_000, "StatefulSet", volumeClaimTemplates=[b.claim_template("ssd")])
+    with pytest.raises(LimitReached, match="time limit"):
+        explore(Problem((*b.nodes(3), workload)), limits=Limits(0))
 
 
 def test_an_event_that_cannot_happen_has_no_verdict() -> None:
