@@ -10,6 +10,7 @@ import click
 
 from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.limits import Limits
 
 RECORDINGS = """\
 # What `kubeproof verify` checks. Files may be patterns.
@@ -18,12 +19,11 @@ explore = []                 # scenarios: YAML files, or names that `kubeproof e
 models = []                  # custom models in Python files: FILE.py or FILE.py:NAME
 """
 MANIFESTS = """\
-# What `kubeproof verify` checks. An entry is a file, a folder, a pattern, or a table with a command that prints manifests.
-# A table may also have nodes, zones, node_size, events and the other options of `kubeproof manifests`.
+# What `kubeproof verify` checks. An entry has files, folders or patterns, or a command that prints manifests.
+# It may also have values, nodes, zones, node_size, events and the other options of `kubeproof manifests`.
 manifests = [
 {entries}]
 """
-EXAMPLE = Path(__file__).parents[2] / "traces" / "good-plain.ndjson"
 EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
 
@@ -33,9 +33,9 @@ EXAMPLES = Path(__file__).with_name("examples")
 def init(examples: bool) -> int:
     """Set up kubeproof in your repository.
 
-    It writes what `kubeproof verify` checks here. If there are Helm charts or kustomizations, that is their manifests, and with
-    kubebuilder's layout the operator and a first plan: in the table [tool.kubeproof] of pyproject.toml, or without that file in
-    kubeproof.toml. Otherwise it adds the table, and a folder `traces` with a first trace, unless there is one.
+    It writes what `kubeproof verify` checks here: Helm charts with their files of values, kustomizations and plain manifests, and
+    with kubebuilder's layout the operator and a first plan. That goes into the table [tool.kubeproof] of pyproject.toml, or
+    without that file into kubeproof.toml. If there is none of these, the table names the traces in the folder `traces`.
 
     \b
     Example:
@@ -45,18 +45,16 @@ def init(examples: bool) -> int:
         return _write_examples(Path(EXAMPLES.name))
     from kubeproof.conformance.operators.scaffold import PLAN, first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
-    from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering_commands
 
     folder = Path()
     if read_project(folder) is not None:
         is_own = (folder / OWN_FILE).is_file()
         raise click.ClickException(f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already")
     name, text = FILE if (folder / FILE).exists() else OWN_FILE, ""
-    if commands := rendering_commands(folder):
-        entries = "".join(f"  {{ command = {json.dumps(each, ensure_ascii=False)} }},\n" for each in commands)
-        text += MANIFESTS.format(entries=entries)
-        for command in commands:
-            click.echo(printable(f"{name}: `kubeproof verify` explores the output of `{command}`"))
+    if entries := _find_entries(folder):
+        text += MANIFESTS.format(entries="".join(f"  {entry},\n" for entry in entries.values()))
+        for application in entries:
+            click.echo(printable(f"{name}: `kubeproof verify` explores {application}"))
     if plan := first_plan(folder):
         if not (folder / PLAN).exists():
             _append(folder / PLAN, plan.text)
@@ -68,11 +66,25 @@ def init(examples: bool) -> int:
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
     click.echo(f"{FILE}: {TABLE} says what `kubeproof verify` checks")
-    if not (traces := folder / "traces").exists():
-        traces.mkdir()
-        shutil.copyfile(EXAMPLE, traces / "example.ndjson")
-        click.echo("traces/example.ndjson: a trace of three members; put yours in the same folder")
+    if not any(folder.glob("traces/*.ndjson")):
+        click.echo(
+            "found no manifests, chart, kustomization, operator or trace: `kubeproof verify` fails until the table names one"
+        )
+        click.echo("`kubeproof init --examples` writes some to try")
     return 0
+
+
+def _find_entries(root: Path) -> dict[str, str]:
+    """Return an entry of `manifests` in TOML for each application that may have pods, by its name."""
+    from kubeproof.conformance.systems.kubernetes.inputs.applications import name_paths, search_folder
+
+    entries = {}
+    for each in search_folder(root, Limits()):
+        if each.may_have_pods():
+            fields = {"files": name_paths(each), "values": [*each.chart.values] if each.chart else []}
+            written = [f"{name} = {json.dumps(paths, ensure_ascii=False)}" for name, paths in fields.items() if paths]
+            entries[each.name if each.chart or each.kustomization else " ".join(fields["files"])] = f"{{ {', '.join(written)} }}"
+    return entries
 
 
 def _write_examples(folder: Path) -> int:

@@ -36,6 +36,7 @@ COUNT = click.IntRange(min=1)
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss.",
 )
 @click.option("--from", "deployed", multiple=True, metavar="OLD", help="The deployed version or a dump: explore the change.")
+@click.option("--values", "-f", multiple=True, metavar="FILE", help="Render charts with these values. Repeatable.")
 @click.option("--nodes", type=COUNT, metavar="N", help="Invent N nodes. Default: what the pods need, and one to spare a zone.")
 @click.option("--zones", type=COUNT, metavar="N", help="Spread them over N zones. Default: 3.")
 @click.option("--node-size", metavar="cpu=4,memory=16Gi", help="What each offers to pods. Default: capacity for all pods.")
@@ -70,8 +71,9 @@ def manifests(
 ) -> int:
     """Explore what rollouts, drains and failures can do to your workloads.
 
-    FILE has manifests or the dump of a cluster, in YAML or JSON; it may be a folder, or - for standard input. No cluster is
-    called. Invariants and accepted violations are also read from kubeproof.toml or pyproject.toml. The limits are for all events.
+    FILE has manifests or the dump of a cluster, in YAML or JSON; it may be - for standard input, or a folder, whose charts
+    and kustomizations are rendered and explored one by one. No cluster is called.
+    Invariants and accepted violations are also read from kubeproof.toml or pyproject.toml. The limits are for all events.
 
     \b
     Examples:
@@ -101,11 +103,16 @@ def manifests(
 
 
 def event_jobs(
-    subject: str, results: Callable[[Limits], list[Result]], close: Callable[[str], object] | None, *, verbose: bool = False
+    subject: str,
+    results: Callable[[Limits], list[Result]],
+    close: Callable[[str], object] | None,
+    *,
+    verbose: bool = False,
+    is_alone: bool = True,
 ) -> Iterator[Job]:
     """A job for each event. The first one explores them all, so that its errors are reported as those of any subject.
 
-    After the last job, `close` is called with each line that is about all events.
+    After the last job, `close` is called with each line that is about all events. Unless the subject `is_alone`, results name it.
     """
     from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
 
@@ -115,7 +122,9 @@ def event_jobs(
         found.extend([] if number else results(limits))
         return found[number]
 
-    lines = partial(manifests_lines, verbose=verbose)
+    def lines(each: Result) -> list[str]:
+        return manifests_lines(each, verbose, is_named=not is_alone or each.subject != subject)
+
     yield Job("manifests", subject, partial(result, 0), lines)
     yield from (Job("manifests", subject, partial(result, number), lines) for number in range(1, len(found)))
     if found and close is not None:

@@ -62,6 +62,10 @@ def place_of(result: Result) -> tuple[str, int]:
     A scenario or a model is shown at its own file, which is in the repository, and not at its counterexample.
     """
     evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
+    if result.kind == "manifests":
+        from kubeproof.conformance.cli.places import locate_result
+
+        return locate_result(result)
     line = result.details.get("line") or next((item["line"] for item in evidence if item["line"]), None)
     own = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
     if line is None and os.path.isfile(own):
@@ -82,14 +86,10 @@ def findings_of(result: Result) -> list[Result]:
 
 def _finding(result: Result, violation: Mapping[str, Any]) -> Result:
     file, line = violation["file"], violation["line"] or 1
-    source = next((place["source"] for place in violation.get("places", ())), None)
-    if source and not os.path.isfile(file):
-        # Helm starts the path of a template with the name of the chart, which is no folder if Helm ran inside of it.
-        inside = source.partition("/")[2]
-        file, line = next((each for each in (source, inside, f"charts/{source}") if os.path.isfile(each)), source), 1
+    place = next(iter(violation.get("places", ())), {})
     story = [item["what"] for item in violation.get("evidence", ()) if item["line"] is None]
     advice = [f"fix: {each['what']}" for each in violation.get("suggestions", ())]
-    details = {**result.details, "line": line, "evidence": [{"file": file, "line": line}], "story": [*story, *advice]}
+    details = {**result.details, "line": line, "evidence": [{**place, "file": file, "line": line}], "story": [*story, *advice]}
     return replace(result, property=violation["property"], message=violation["message"], details=details)
 
 

@@ -120,7 +120,7 @@ def _manifests(
     for settings in manifests_of(project, folder):
         executor, runs = cluster or processes(available_processors()), None if out is None else str(out)
         results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
-        yield from event_jobs(settings.subject, results, close)
+        yield from event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
 
 
 def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:

@@ -175,6 +175,7 @@ class Examined(Outcome, frozen=True, kw_only=True):
     """What one event can do to manifests. `violations` and `suggestions` are as in the JSON of `kubeproof manifests`."""
 
     event: str | None = None
+    chart: dict[str, Any] | None = None
     distinct: int = 0
     counterexample: str | None = None
     violations: list[dict[str, Any]] = []

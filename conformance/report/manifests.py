@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, cast
 
-from kubeproof.conformance.report.results import coloured, printable
+from kubeproof.conformance.report.results import coloured, printable, title_of
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, numbered
@@ -22,15 +22,15 @@ REMARKS_MAX = 8
 Item = Mapping[str, Any]
 
 
-def manifests_lines(result: Result, verbose: bool = False) -> list[str]:
-    """Return the verdict of an event with its violations."""
+def manifests_lines(result: Result, verbose: bool = False, *, is_named: bool = False) -> list[str]:
+    """Return the verdict of an event with its violations. Among several applications, each `is_named`."""
     details = result.details
     if "event" not in details:  # the input could not be read
         return [f"{coloured(result.verdict)}  {printable(result.subject)}", INDENT + printable(result.message)]
     figures = f"{counted(cast(int, details['distinct']), 'state')}, {result.seconds:.2f} s"
     held = [name for name, verdict in checked(result).items() if verdict == Verdict.HOLDS]
     violated = [name for name in checked(result) if name not in held]
-    title = f"{coloured(result.verdict)}  {printable(str(details['event']))}"
+    title = f"{coloured(result.verdict)}  {printable(title_of(result) if is_named else str(details['event']))}"
     title += printable(f": {', '.join(violated or held)}") if violated or held else ""
     lines = [result.message] if result.verdict is Verdict.UNKNOWN else []
     lines += _incidents(_items(result, "violations"), verbose)

@@ -161,7 +161,7 @@ def test_init_finds_charts_and_kustomizations(name):
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_text(text)
     assert CliRunner().invoke(cli, ["init"]).exit_code == 0
-    chart, kustomization = [shlex.split(each.command) for each in read_project(Path()).manifests]
-    assert (chart, kustomization[-1]) == (["helm", "template", "./charts/a b"], "./production")
+    entries = [each.files for each in read_project(Path()).manifests]
+    assert entries == [["charts/a b/Chart.yaml"], ["production/kustomization.yaml"], ["stuck.yaml"]]
     assert [each.name for each in Path().glob("*.toml")] == [name]
     assert "already" in CliRunner().invoke(cli, ["init"]).output

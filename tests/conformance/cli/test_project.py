@@ -27,7 +27,10 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 
 def test_a_new_repository(tmp_path: Path) -> None:
-    assert kubeproof(tmp_path, "init").returncode == 0
+    assert "found no manifests" in kubeproof(tmp_path, "init").stdout
+    assert kubeproof(tmp_path, "verify").returncode == 3
+    (tmp_path / "traces").mkdir()
+    shutil.copy(ROOT / "traces/good-plain.ndjson", tmp_path / "traces/example.ndjson")
     done = kubeproof(tmp_path, "verify", "--json")
     [result] = [json.loads(line) for line in done.stdout.splitlines()]
     assert (done.returncode, result["subject"], result["verdict"]) == (0, "traces/example.ndjson", "holds")

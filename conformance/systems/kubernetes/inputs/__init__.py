@@ -2,7 +2,8 @@
 
 documents   a text in JSON or YAML -> values with their lines
 files       files, folders and lists -> objects
-rendering   charts and kustomizations -> commands -> texts
+applications  a repository -> its charts, kustomizations and plain manifests
+rendering   charts and kustomizations -> texts; locating finds their objects in the repository again
 decoding    objects -> those of built-in kinds, with their defaults
 admission   an API server that validates them
 """

@@ -116,7 +116,8 @@ class Decoder:
     def _note_repeated(self, manifest: Manifest) -> None:
         for problem in repeated_keys(manifest.origin.text):
             line, key = re.split(r": key | already", problem.removeprefix("line "))[:2]
-            place = f"{manifest.origin.file}:{manifest.origin.first_line + int(line) - 1}"
+            offset = 0 if manifest.origin.is_rendered else int(line) - 1
+            place = f"{manifest.origin.file}:{manifest.origin.first_line + offset}"
             self.remarks.setdefault(key, f"{place}: {manifest} has the field {key} twice, and the last one counts")
 
 

@@ -6,10 +6,12 @@ YAML is converted to JSON whose keys stay on their lines. A line is looked up in
 from __future__ import annotations
 
 import json
+import os
 import re
 from bisect import bisect
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
@@ -30,6 +32,8 @@ A command behind # may be a comment in the middle of an object, so it counts onl
 """
 SOURCE = re.compile(rb"^# Source: *(\S.*?)\r?$", re.MULTILINE)
 """`helm template` writes this before each document."""
+RELEASE = re.compile(rb"^NAME: .*\n(?s:.*?)^(?:HOOKS|MANIFEST):\r?$", re.MULTILINE)
+"""`helm install --dry-run` and `helm get all` describe a release before its hooks and manifests."""
 JSON = re.compile(rb'\s*(?:\{\s*["}]|\[)')
 TEMPLATE = re.compile(rb"^[^#\n]*\{\{")
 DEPTH_MAX = 200
@@ -51,14 +55,23 @@ class Origin:
     source: str | None = None
     text: str = field(default="", repr=False)
     """The value in JSON, from `first_line` on."""
+    is_rendered: bool = False
+    """Whether the file is what the value was rendered from. Then all its fields count as written on `first_line`."""
 
     @property
     def line(self) -> int:
         """The line of its first field."""
         return self.line_of()
 
+    @property
+    def foreign_source(self) -> str | None:
+        """The source, unless the file is that template."""
+        return None if self.is_rendered and self.source and self.file.endswith(self.source.partition("/")[2]) else self.source
+
     def line_of(self, *keys: Key) -> int:
         """The line of a field, or of the innermost one that is there on the way to it."""
+        if self.is_rendered:
+            return self.first_line
         place, value = _first_key(self.text, 0), 0
         for key in keys:
             found = [each for each in _members(self.text, value) if each.key == key]
@@ -69,11 +82,11 @@ class Origin:
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
         """An error at the line of a field."""
-        source = f" (from {self.source})" if self.source else ""
+        source = f" (from {self.foreign_source})" if self.foreign_source else ""
         return InvalidInput(self.file, self.line_of(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
 
     def __str__(self) -> str:
-        return f"{self.file}:{self.line}{f' ({self.source})' if self.source else ''}"
+        return f"{self.file}:{self.line}{f' ({self.foreign_source})' if self.foreign_source else ''}"
 
 
 class Document(NamedTuple):
@@ -90,11 +103,20 @@ class Document(NamedTuple):
             yield each.key, Document(each.value, replace(self.origin, first_line=line, text=text[counted : each.end]))
 
 
+class Location(NamedTuple):
+    """A line of a file."""
+
+    file: str
+    line: int
+
+
 class Printed(NamedTuple):
     """The output of a command, which stands for a file."""
 
     command: str
     text: bytes
+    locate: Callable[[str, str, str | None], Location] | None = None
+    """Finds where an object is written, by its kind, its name and its source."""
 
     def __str__(self) -> str:
         return self.command
@@ -102,7 +124,8 @@ class Printed(NamedTuple):
 
 def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
     """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
-    path, text = file if isinstance(file, Printed) else (file, read_text(file, limits))
+    path = str(file)
+    text = _strip_release(file.text if isinstance(file, Printed) else read_text(file, limits))
     begin, line = 0, 1
     for command in [*COMMAND.finditer(text), None]:
         end = command.start() if command else len(text)
@@ -118,6 +141,28 @@ def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
         following = command.end() if command else end
         line += text.count(b"\n", begin, following)
         begin = following
+
+
+def read_mappings(path: Path) -> list[dict[str, Any]]:
+    """Return the mappings in a file of Helm or kustomize. What is wrong with it is for those programs to say."""
+    try:
+        found = [*read_documents(str(path), Limits())] if os.path.isfile(path) else []
+    except InvalidInput:
+        return []
+    return [each.value for each in found if isinstance(each.value, dict)]
+
+
+def _strip_release(text: bytes) -> bytes:
+    """Return only the hooks and manifests of what Helm prints about a release, each on its line."""
+    release = RELEASE.search(text) if b"\nMANIFEST:" in text else None
+    if release is None or re.search(rb"^apiVersion:", text[: release.start()], re.MULTILINE):
+        return text
+    following = re.search(rb"^NAME: .*\nLAST DEPLOYED: ", text[release.end() :], re.MULTILINE)
+    end = release.end() + following.start() if following else len(text)
+    body, _, notes = text[release.end() : end].partition(b"\nNOTES:")
+    before = b"\n" * text.count(b"\n", 0, release.end())
+    after = b"\n" * (notes.count(b"\n") + bool(notes))
+    return before + body.replace(b"\nMANIFEST:", b"\n") + after + _strip_release(text[end:])
 
 
 def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -30,14 +31,18 @@ class Manifest(NamedTuple):
     value: Object
     origin: Origin
 
+    @property
+    def name(self) -> str:
+        """Its name, or "" if it has none."""
+        metadata = self.value.get("metadata")
+        return str(metadata.get("name") or "") if isinstance(metadata, dict) else ""
+
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
         """An error about this object, at the line of a field."""
         return self.origin.invalid(f"{self}: {problem}", *keys)
 
     def __str__(self) -> str:
-        metadata = self.value.get("metadata")
-        name = metadata.get("name") if isinstance(metadata, dict) else None
-        return f"{self.value['kind']} {name}" if name else str(self.value["kind"])
+        return f"{self.value['kind']} {self.name}".rstrip()
 
 
 def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursive: bool = True) -> Iterator[Manifest]:
@@ -50,8 +55,8 @@ def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursi
             is_empty = False
             for manifest in _manifests(document, "", ""):
                 limits.check()
-                yield manifest
-        if is_empty:
+                yield _relocate(manifest, path)
+        if is_empty and not (isinstance(path, Printed) and path.locate):  # A chart may have all its templates switched off.
             raise InvalidInput(str(path), None, f"expected {EXPECTED}, got an empty file")
 
 
@@ -59,6 +64,14 @@ def shown(value: Any) -> str:
     """A value of the input, for a message."""
     text = "nothing" if value is None else repr(value)
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
+
+
+def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
+    """Give a rendered object the place in the repository from which it comes."""
+    if not isinstance(path, Printed) or path.locate is None:
+        return manifest
+    file, line = path.locate(manifest.value["kind"], manifest.name, manifest.origin.source)
+    return manifest._replace(origin=replace(manifest.origin, file=file, first_line=line, is_rendered=True))
 
 
 def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:

@@ -1,94 +1,144 @@
-"""Charts and kustomizations: finds them in a repository, and runs the commands that make manifests of them."""
+"""Makes manifests of charts and kustomizations, with the helm and kustomize of the PATH.
+
+The input may be a stranger's pull request. So neither program gets plugins, a post-renderer, a cluster or a reason to download.
+"""
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
 import shutil
 import subprocess
-from collections.abc import Iterator
+import tarfile
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.locating import Written, locate_in_chart
 
-DEPTH_MAX = 4
-NOT_OWN = ("node_modules", "vendor", "testdata", "site-packages")
-WORKLOAD = re.compile(rb"^kind: *[\"']?(?:Deployment|StatefulSet|DaemonSet)\b", re.MULTILINE)
 POLL_S = 0.2
+ERROR_MAX = 400
+"""A message has so many characters of what a command has complained about."""
+ISOLATED = {"HELM_NO_PLUGINS": "1", "KUBECONFIG": os.devnull, "GIT_ALLOW_PROTOCOL": "none"}
+SCHEMA = "values.schema.json"
+REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
 
 
-def rendered(command: str, limits: Limits) -> Printed:
-    """The output of a command, which runs without a shell. Raises InvalidInput and LimitReached."""
+class Chart(NamedTuple):
+    """The folder of a chart, and the files of values with which it is installed."""
+
+    folder: str
+    values: tuple[str, ...] = ()
+
+
+def render_chart(chart: Chart, limits: Limits, further: Mapping[str, Any] | None = None, namespace: str | None = None) -> Printed:
+    """Return the manifests of a chart. `further` values override those of its files. Raises InvalidInput and LimitReached."""
+    folder = Path(chart.folder)
+    file = str(folder / CHART)
+    if not shutil.which("helm"):
+        raise InvalidInput(file, None, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
+    arguments = ["helm", "template", _as_argument(chart.folder)]
+    for each in chart.values:
+        arguments += ["--values", _as_argument(each)]
+    if further:
+        arguments += ["--values", "-"]
+    if namespace:
+        arguments.append(f"--namespace={namespace}")
+    if any(REMOTE_SCHEMA.search(each) for each in _read_schemas(folder)):  # Helm would download what a schema refers to.
+        arguments.append("--skip-schema-validation")
     try:
-        process = subprocess.Popen(shlex.split(command), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    except (OSError, ValueError) as error:
-        raise InvalidInput(command, None, f"cannot run the command: {getattr(error, 'strerror', error)}") from None
+        text = _run(arguments, limits, ISOLATED, json.dumps(further).encode() if further else b"")
+    except InvalidInput as error:
+        problem = error.args[2]
+        advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
+        if "missing in charts/" in problem:
+            advice = f"run `helm dependency build {shlex.quote(chart.folder)}` first"
+        raise InvalidInput(file, None, f"helm cannot render it: {problem}; {advice}") from None
+    return Printed(shlex.join(arguments), text, lambda kind, _, source: locate_in_chart(folder, kind, source))
+
+
+def render_kustomization(folder: str, limits: Limits) -> Printed:
+    """Return the manifests of a kustomization. Raises InvalidInput and LimitReached."""
+    file = str(find_kustomization(Path(folder)))
+    program = ["kustomize", "build"] if shutil.which("kustomize") else ["kubectl", "kustomize"]
+    arguments = [*program, _as_argument(folder)]
+    command = shlex.join(arguments)
+    advice = "render it yourself: pipe the output to `kubeproof manifests -`, or give a `command` in kubeproof.toml"
+    parts = read_parts(Path(folder))
+    if parts.remote:
+        raise InvalidInput(file, None, f"it needs {parts.remote[0]}, and kubeproof downloads nothing; {advice}")
+    if not shutil.which(program[0]):
+        raise InvalidInput(file, None, f"cannot be rendered: install kustomize or kubectl on the PATH, or {advice}")
+    try:
+        text = _run(arguments, limits, ISOLATED)
+    except InvalidInput as error:
+        raise InvalidInput(file, None, f"kustomize cannot build it: {error.args[2]}; correct that, or {advice}") from None
+    written = Written(parts.resources)
+    return Printed(command, text, lambda kind, name, _: written.locate(kind, name) or Location(file, 1))
+
+
+def run_command(command: str, limits: Limits) -> Printed:
+    """Return the output of a user's command, which runs without a shell. Raises InvalidInput and LimitReached."""
+    try:
+        return Printed(command, _run(shlex.split(command), limits, {}))
+    except InvalidInput as error:
+        raise InvalidInput(command, None, error.args[2]) from None
+    except ValueError as error:
+        raise InvalidInput(command, None, f"cannot run the command: {error}") from None
+
+
+def _run(arguments: Sequence[str], limits: Limits, variables: Mapping[str, str], given: bytes = b"") -> bytes:
+    pipe = subprocess.PIPE
+    try:
+        process = subprocess.Popen(arguments, stdin=pipe, stdout=pipe, stderr=pipe, env={**os.environ, **variables})
+    except OSError as error:
+        raise InvalidInput(arguments[0], None, f"cannot run the command: {error.strerror}") from None
     with process:
         try:
-            output, errors = _output(process, limits)
+            output, errors = _communicate(process, given, limits)
         finally:
             process.kill()
     if process.returncode:
-        said = shortened(" ".join(errors.decode(errors="replace").split()))
-        raise InvalidInput(command, None, f"the command exits with {process.returncode}: {said}")
-    return Printed(command, output)
+        said = " ".join(errors.decode(errors="replace").split())
+        said = said[max(0, said.find("Error: ")) :]  # Warnings come first.
+        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {said[:ERROR_MAX]}")
+    return output
 
 
-def _output(process: subprocess.Popen[bytes], limits: Limits) -> tuple[bytes, bytes]:
+def _communicate(process: subprocess.Popen[bytes], given: bytes | None, limits: Limits) -> tuple[bytes, bytes]:
     while True:
         limits.check()
         with suppress(subprocess.TimeoutExpired):
-            return process.communicate(timeout=POLL_S)
+            return process.communicate(given, timeout=POLL_S)
+        given = None  # It may be passed only once.
 
 
-def rendering_commands(root: Path) -> list[str]:
-    """A command for each chart in a repository, and for each kustomization that has workloads and is no other's base."""
-    charts, kustomizations = [], {}
-    for name, inner, files in os.walk(root):
-        folder = Path(name).relative_to(root)
-        is_last = CHART in files or len(folder.parts) >= DEPTH_MAX
-        inner[:] = [] if is_last else sorted(each for each in inner if each not in NOT_OWN and not each.startswith("."))
-        if CHART in files and _read(root / folder / CHART).get("type") != "library":
-            charts.append(folder)
-        elif own := next((each for each in KUSTOMIZATIONS if each in files), None):
-            value = _read(root / folder / own)
-            parts = [each for key in ("resources", "bases", "components") for each in _list(value.get(key))]
-            kustomizations[folder] = [Path(os.path.normpath(folder / str(each))) for each in parts]
-    bases = {part for parts in kustomizations.values() for part in parts}
-    tops = [each for each in kustomizations if each not in bases and any(_workloads(root, each, kustomizations, set()))]
-    kustomize = ["kustomize", "build"] if shutil.which("kustomize") else ["kubectl", "kustomize"]
-    return [
-        *[shlex.join(["helm", "template", _argument(each)]) for each in charts],
-        *[shlex.join([*kustomize, _argument(each)]) for each in tops],
-    ]
+def _as_argument(path: str) -> str:
+    """Without a leading dot, a path could be taken for a chart of a repository, a URL or an option."""
+    return path if os.path.isabs(path) or path == "." else f"./{Path(path).as_posix()}"
 
 
-def _argument(folder: Path) -> str:
-    """Helm takes charts/web for a chart of a repository, unless it starts with a dot."""
-    return f"./{folder.as_posix()}" if folder.parts else "."
+def _read_schemas(folder: Path) -> Iterator[bytes]:
+    """Yield the schemas of a chart and of its dependencies. What is unreadable is for Helm to report."""
+    for name, _, files in os.walk(folder, followlinks=True):
+        for file in files:
+            with suppress(OSError, tarfile.TarError, EOFError):
+                if file == SCHEMA:
+                    yield Path(name, file).read_bytes()
+                elif file.endswith(".tgz"):
+                    yield from _read_packed_schemas(Path(name, file))
 
 
-def _list(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else []
-
-
-def _read(path: Path) -> dict[str, Any]:
-    """What is wrong with such a file is for Helm or kustomize to say."""
-    with suppress(InvalidInput):
-        return next((each.value for each in read_documents(str(path), Limits()) if isinstance(each.value, dict)), {})
-    return {}
-
-
-def _workloads(root: Path, part: Path, kustomizations: dict[Path, list[Path]], seen: set[Path]) -> Iterator[bool]:
-    """For each file of a kustomization, whether it has a workload. What is fetched from elsewhere may have one."""
-    if part in kustomizations:
-        for each in kustomizations[part] if part not in seen else ():
-            yield from _workloads(root, each, kustomizations, seen | {part})
-    else:
-        yield not (root / part).is_file() or bool(WORKLOAD.search((root / part).read_bytes()))
+def _read_packed_schemas(path: Path) -> Iterator[bytes]:
+    with tarfile.open(path) as archive:
+        for member in archive:
+            if member.name.endswith(SCHEMA) and (file := archive.extractfile(member)):
+                yield file.read()

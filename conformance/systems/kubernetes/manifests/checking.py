@@ -3,22 +3,28 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application, find_applications, find_predecessor
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendered
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, read_inputs
+from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX, Inputs, NoWorkload, OnlyPolicies, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor
 
 
@@ -33,7 +39,7 @@ def results_of(
     progress: Callable[[int, int], None] | None = None,
     suggest: bool = True,
 ) -> list[Result]:
-    """Return a result for each event. Raises InvalidInput."""
+    """Return a result for each event of each application. Raises InvalidInput, unless it concerns one application of several."""
     begun = time.perf_counter()
     # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
     for event in settings.events:
@@ -44,12 +50,81 @@ def results_of(
             raise each.invalid("expected another name: a property has this one already")
         names.append(each.name)
     try:
-        inputs = _inputs(settings, limits, invariants, accepted)
+        versions = _find_versions(settings, limits)
     except LimitReached as limit:
-        return [_stopped(settings, limit, begun)]
+        return [_stopped(settings.subject, limit, begun)]
+    check = partial(
+        _check_application,
+        settings,
+        limits,
+        invariants,
+        [*accepted],
+        out=out,
+        executor=executor,
+        progress=progress,
+        suggest=suggest,
+    )
+    if len(versions) == 1:
+        return check(settings.subject, *versions[0])
+    results: list[Result] = []
+    empty: list[str] = []
+    for application, old in versions:
+        try:
+            results += check(application.name, application, old)
+        except OnlyPolicies:
+            files = listed(application.files[:NAMED_MAX]) or "them"
+            message = f"it has budgets, autoscalers or quotas, but no workload: check {files} together with their workloads"
+            results.append(Result(application.name, KIND, Verdict.UNKNOWN, message=message))
+        except NoWorkload:
+            empty.append(application.name)
+        except InvalidInput as error:
+            results.append(Result(application.name, KIND, Verdict.INVALID, message=str(error)))
+    if not results:
+        raise InvalidInput(settings.subject, None, f"expected a workload, got none in {_name_some(empty)}")
+    return [_note_omitted(each, f"without workloads: {_name_some(empty)}") for each in results] if empty else results
+
+
+def _find_versions(settings: Settings, limits: Limits) -> list[tuple[Application, Application | None]]:
+    """Return each application with its deployed version."""
+    if not (settings.command or settings.files):
+        raise InvalidInput("manifests", None, "expected files, or a command that prints manifests")
+    new = find_applications(settings.files, limits, settings.values)
+    if not settings.deployed:
+        return [(each, None) for each in new]
+    old = find_applications(settings.deployed, limits)
+    if settings.values and any(each.chart for each in old):
+        old = find_applications(settings.deployed, limits, settings.values)
+    if len(new) == len(old) == 1:
+        return [(new[0], old[0])]
+    versions = [(each, find_predecessor(each, settings.files, old, settings.deployed)) for each in new]
+    if not any(deployed for _, deployed in versions):
+        names = _name_some([each.name for each in old])
+        raise InvalidInput("--from", None, f"expected the same folders as in {settings.subject}, got {names}")
+    return versions
+
+
+def _check_application(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant],
+    accepted: Sequence[Acceptance],
+    subject: str,
+    application: Application,
+    old: Application | None,
+    *,
+    out: str | None,
+    executor: Executor | None,
+    progress: Callable[[int, int], None] | None,
+    suggest: bool,
+) -> list[Result]:
+    begun = time.perf_counter()
+    try:
+        inputs = read_application(settings, limits, invariants, accepted, application, old)
+    except LimitReached as limit:
+        return [_stopped(subject, limit, begun)]
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise accept nothing, without a word.
-        _require_known(acceptance, names)
+        _require_known(acceptance, [*PROPERTIES, *[each.name for each in invariants]])
     if out is not None:
         try:
             Path(out).mkdir(parents=True, exist_ok=True)
@@ -63,36 +138,57 @@ def results_of(
         scores=settings.scores,
         seed=settings.seed,
     )
-    events = [*dict.fromkeys(settings.events or ["rollout"] * bool(settings.deployed))]
+    events = [*dict.fromkeys(settings.events or ["rollout"] * bool(old))]
     try:
         return check_manifests(
-            settings.subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
+            subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
         )
     except LimitReached as limit:
-        return [_stopped(settings, limit, begun)]
+        return [_stopped(subject, limit, begun)]
     except InvalidInput as error:  # The exploration knows objects by their names only.
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].invalid(f"{where}: {problem_}") if len(origins) == 1 else error from None
 
 
-def _stopped(settings: Settings, limit: LimitReached, begun: float) -> Result:
-    return Result(settings.subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
+def _stopped(subject: str, limit: LimitReached, begun: float) -> Result:
+    return Result(subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
 
 
-def _inputs(settings: Settings, limits: Limits, invariants: Sequence[Invariant], accepted: Iterable[Acceptance]) -> Inputs:
-    if not settings.subject:
-        raise InvalidInput("manifests", None, "expected files, or a command that prints manifests")
-    return read_inputs(
-        [*([rendered(settings.command, limits)] if settings.command else []), *settings.files],
+def read_application(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant],
+    accepted: Iterable[Acceptance],
+    application: Application,
+    old: Application | None,
+    values: Mapping[str, Any] | None = None,
+) -> Inputs:
+    """Render and read an application. A chart gets these further values. Raises InvalidInput and LimitReached."""
+    printed: list[Printed] = [run_command(settings.command, limits)] if settings.command else []
+    inputs = read_inputs(
+        [*printed, *application.render(limits, values, settings.namespace)],
         limits,
-        deployed=settings.deployed,
+        deployed=old.render(limits, None, settings.namespace) if old else (),
         nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
         namespace=settings.namespace,
         accepted=accepted,
         resources=[kind.plural for each in invariants for kind in each.resolved(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
     )
+    skipped = [f"files that are no manifests: {_name_some(application.skipped)}"] if application.skipped else []
+    return replace(inputs, application=application, not_modelled=(*inputs.not_modelled, *skipped))
+
+
+def _name_some(names: Sequence[str]) -> str:
+    if len(names) <= NAMED_MAX:
+        return listed(names)
+    return listed([*names[:NAMED_MAX], counted(len(names) - NAMED_MAX, "other")])
+
+
+def _note_omitted(result: Result, text: str) -> Result:
+    known = result.details.get("not_modelled")
+    return replace(result, details={**result.details, "not_modelled": [*known, text]}) if isinstance(known, list) else result
 
 
 def _require_known(acceptance: Acceptance, properties: Collection[str]) -> None:

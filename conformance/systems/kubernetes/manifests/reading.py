@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Decoder, Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
@@ -22,6 +23,15 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 NAMED_MAX = 5
 OF_NODES = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
 """The saved objects that tell where pods run."""
+ABOUT_PODS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
+
+
+class NoWorkload(InvalidInput):
+    """The manifests have nothing to explore."""
+
+
+class OnlyPolicies(NoWorkload):
+    """The manifests have no workload, but budgets, autoscalers or quotas, which may change the verdict of other manifests."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +44,8 @@ class Inputs:
     assumptions: tuple[str, ...] = ()
     not_modelled: tuple[str, ...] = ()
     accepted: tuple[Acceptance, ...] = ()
+    application: Application | None = None
+    """What the objects were read or rendered from."""
 
     def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """The user's reason to accept a violation that concerns these objects; None if it is not accepted."""
@@ -45,7 +57,7 @@ def read_inputs(
     paths: Sequence[str | Printed],
     limits: Limits,
     *,
-    deployed: Sequence[str] = (),
+    deployed: Sequence[str | Printed] = (),
     nodes: Nodes = Nodes(),  # noqa: B008 (it is immutable)
     namespace: str | None = None,
     accepted: Iterable[Acceptance] = (),
@@ -62,7 +74,10 @@ def read_inputs(
     old = _version(Decoder(decoder.resources, is_strict=False).decoded(read_manifests(deployed, limits), namespace))
     new = _version(decoder.decoded(read_manifests(paths, limits), namespace), old)
     if not any(template_of(each.value) for each in new):
-        raise InvalidInput(str(paths[0]), None, f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}")
+        problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
+        if any(each.kind.name in ABOUT_PODS for each in new):
+            raise OnlyPolicies(str(paths[0]), None, problem)
+        raise NoWorkload(str(paths[0]), None, problem)
     said = [*decoder.remarks.values()]
     has_nodes = any(each.kind.name == "Node" for each in (*new, *old))
     if has_nodes and any(nodes):

@@ -15,6 +15,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 
     files: list[str] = []
     command: Text | None = None
+    values: list[str] = []
     deployed: list[str] = msgspec.field(default=[], name="from")
     events: list[str] = []
     nodes: Count | None = None
@@ -29,7 +30,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     @property
     def subject(self) -> str:
         """The name of the manifests in results."""
-        return " ".join([*filter(None, [self.command]), *self.files])
+        return " ".join([*filter(None, [self.command]), *self.files, *[f"--values {each}" for each in self.values]])
 
 
 class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):

@@ -51,7 +51,9 @@ def check_manifests(
     exploration = explore(problem, chosen, limits, executor=executor or InProcess(), progress=progress)
     outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
+    chart = inputs.application.chart if inputs.application else None
     basis = {
+        "chart": {"folder": chart.folder, "values": [*chart.values]} if chart else None,
         "notes": _remarks(dict.fromkeys(note for each in outcomes for note in each.notes)),
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
@@ -129,7 +131,7 @@ class _Reporter:
     def _places(self, violation: Violation) -> list[Place]:
         """Return where the workloads, and the guarantee that they break, are written."""
         origins = [(ref, self.inputs.origins[ref]) for ref in _concerned(violation) if ref in self.inputs.origins]
-        places = [Place(named(ref), origin.file, origin.line, origin.source) for ref, origin in origins]
+        places = [Place(named(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
         own = [each for each in self.problem.invariants if each.name == violation.property]
         return places + [Place(f"invariant {each.name}", each.file, each.line) for each in own]
 

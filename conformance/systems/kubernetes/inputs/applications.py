@@ -1,0 +1,314 @@
+"""Finds the applications in a repository: each chart with its values, each overlay, and the plain manifests."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, CHART, SUFFIXES, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
+
+NOT_OWN = ("node_modules", "site-packages")
+FIXTURES = ("vendor", "testdata")
+"""Charts and kustomizations in these folders are not deployed by themselves."""
+VALUES = re.compile(r"(?:^|[-._])values(?:[-._].*)?\.ya?ml$")
+OBJECT = re.compile(rb"^[\s\"{-]*apiVersion\"?:", re.MULTILINE)
+TOOLS = ("kustomize.config.k8s.io", "kind.x-k8s.io", "k3d.io", "backstage.io", "skaffold", "builtin")
+"""The groups of files that look like manifests, and configure a program outside the cluster."""
+
+
+@dataclass(frozen=True, slots=True)
+class Application:
+    """Manifests that are explored together: a chart, a kustomization or neither, and files."""
+
+    name: str
+    chart: Chart | None = None
+    kustomization: str | None = None
+    files: tuple[str, ...] = ()
+    skipped: tuple[str, ...] = ()
+    """The files of its folder that are no manifests."""
+
+    def render(
+        self, limits: Limits, values: Mapping[str, Any] | None = None, namespace: str | None = None
+    ) -> list[str | Printed]:
+        """Return what there is to read. A chart gets these further values. Raises InvalidInput and LimitReached."""
+        if self.chart:
+            return [render_chart(self.chart, limits, values, namespace), *self.files]
+        if self.kustomization:
+            return [render_kustomization(self.kustomization, limits), *self.files]
+        return [*self.files]
+
+    def may_have_pods(self) -> bool:
+        """Whether it may have something to explore, as far as its files tell without rendering them."""
+        if self.chart:
+            return True
+        files = [*self.files]
+        if self.kustomization:
+            parts = read_parts(Path(self.kustomization))
+            if parts.remote or parts.has_generators:
+                return True
+            files += map(str, parts.resources)
+        try:
+            return any(has_pods(each.value) for each in read_manifests(files, Limits()))
+        except InvalidInput:
+            return True
+
+
+def name_paths(application: Application) -> list[str]:
+    """Return few paths that stand for just this application. Whole folders are preferred, so that new files are checked, too."""
+    if application.chart:
+        return [Path(application.chart.folder, CHART).as_posix()]
+    if application.kustomization:
+        return [(find_kustomization(Path(application.kustomization)) or Path()).as_posix()]
+    files = {*map(Path, application.files)}
+    allowed = files | {*map(Path, application.skipped)}
+
+    @cache
+    def is_whole(folder: Path) -> bool:
+        tree = read_tree(folder, Limits())
+        return not (tree.charts or tree.kustomizations) and allowed.issuperset(tree.files)
+
+    # The root is never named, since anything may be added to it.
+    paths = [next(filter(is_whole, reversed(file.parents[:-1])), file) for file in sorted(files)]
+    return [*dict.fromkeys(each.as_posix() for each in paths)]
+
+
+def find_applications(paths: Sequence[str], limits: Limits, values: Sequence[str] = ()) -> list[Application]:
+    """Return the applications in files and folders, at least one. Raises InvalidInput and LimitReached.
+
+    Plain files and folders belong together, and to each application of the other paths: they may have its nodes or its budget.
+    """
+    found: list[Application] = []
+    files: list[str] = []
+    skipped: list[str] = []
+    for path in paths:
+        own = _find_in_path(path, limits, values)
+        if len(own) == 1 and not (own[0].chart or own[0].kustomization):
+            files += own[0].files
+            skipped += own[0].skipped
+        else:
+            found += own
+    if values and not any(each.chart for each in found):
+        raise InvalidInput("--values", None, "expected the folder of a chart to render with these values")
+    if not found:
+        return [Application(" ".join(paths), files=tuple(files), skipped=tuple(skipped))]
+    return [replace(each, files=(*each.files, *files), skipped=(*each.skipped, *skipped)) for each in found]
+
+
+def find_predecessor(
+    application: Application, paths: Sequence[str], old: Sequence[Application], old_paths: Sequence[str]
+) -> Application | None:
+    """Return the deployed version of an application: the one at the same place in the old folder. A new one has none."""
+    if len(old) == 1 and not any(map(os.path.isdir, old_paths)):
+        return old[0]
+    place = _relate(application, paths)
+    return next((each for each in old if _relate(each, old_paths) == place), None)
+
+
+def _relate(application: Application, roots: Sequence[str]) -> list[Path]:
+    """Return the folder of an application and its files of values, each as it is called inside of the root that has it."""
+    chart = application.chart
+    paths = [Path(each) for each in ([chart.folder, *chart.values] if chart else [application.name])]
+    return [next((path.relative_to(root) for root in roots if path.is_relative_to(root)), path) for path in paths]
+
+
+def _find_in_path(path: str, limits: Limits, values: Sequence[str]) -> list[Application]:
+    """A folder is searched. Its Chart.yaml or kustomization.yaml stands for that one application."""
+    folder = Path(path).parent
+    if Path(path).name == CHART and os.path.isfile(path):
+        return [_describe_chart(folder, values)]
+    if Path(path) == find_kustomization(folder):
+        return [Application(str(folder), kustomization=str(folder))]
+    if path == "-" or not os.path.isdir(path):
+        return [Application(path, files=(path,))]
+    if found := search_folder(Path(path), limits, values):
+        return found
+    raise InvalidInput(path, None, f"expected a folder with charts, kustomizations, or manifests in {', '.join(SUFFIXES)} files")
+
+
+def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> list[Application]:
+    """Return all applications in and below a folder. Without `values`, a chart is one for each of its files of values, too."""
+    tree = read_tree(root, limits)
+    parts = {each: read_parts(each) for each in tree.kustomizations}
+    bases = {base for each in parts.values() for base in each.folders[1:]}
+    used = {file for each in parts.values() for file in (*each.resources, *each.others)}
+    plain = _Plain(limits, tree.kustomizations)
+    for file in tree.files:
+        if Path(os.path.realpath(file)) not in used:
+            plain.add(file)
+    found = []
+    for folder in tree.charts:
+        found.append(_describe_chart(folder, values))
+        if not values:
+            found += [_describe_chart(folder, [str(each)]) for each in _find_values(folder, tree.charts, plain.skipped)]
+    for folder, own in parts.items():
+        if own.folders[0] not in bases and not _is_component(folder):
+            found.append(Application(str(folder), kustomization=str(folder)))
+    taken = {file for each in found if each.chart for file in each.chart.values}
+    if found:  # A template of some other tool must not hide the manifests around it.
+        found += [Application(str(each), files=(str(each),)) for each in plain.unreadable]
+        groups = plain.split(root, [*plain.objects])
+    else:
+        groups = plain.split(root, sorted([*plain.objects, *plain.unreadable]))
+    found += [Application(str(folder), files=tuple(map(str, files))) for folder, files in groups if files]
+    skipped = tuple(str(each) for each in plain.skipped if str(each) not in taken)
+    return [replace(each, skipped=skipped) for each in found]
+
+
+@dataclass(slots=True)
+class Tree:
+    """The charts and kustomizations below a folder, and the files outside of charts that may have manifests."""
+
+    charts: list[Path] = field(default_factory=list)
+    kustomizations: list[Path] = field(default_factory=list)
+    files: list[Path] = field(default_factory=list)
+
+
+def read_tree(root: Path, limits: Limits) -> Tree:
+    """Walk through a folder. Hidden files and folders do not count. Raises InvalidInput and LimitReached."""
+
+    def fail(error: OSError) -> None:
+        raise InvalidInput(error.filename, None, f"cannot be read: {error.strerror}")
+
+    tree = Tree()
+    for name, inner, files in os.walk(root, onerror=fail):
+        limits.check()
+        folder = Path(name)
+        is_fixture = any(each in FIXTURES for each in folder.relative_to(root).parts)
+        kustomization = find_kustomization(folder)
+        inner[:] = sorted(each for each in inner if each not in NOT_OWN and not each.startswith("."))
+        if CHART in files:
+            inner.clear()
+            if not is_fixture and not any(each.get("type") == "library" for each in read_mappings(folder / CHART)):
+                tree.charts.append(folder)
+        elif kustomization and is_fixture:
+            inner.clear()
+        else:
+            if kustomization:
+                tree.kustomizations.append(folder)
+            names = [each for each in files if each.lower().removesuffix(".gz").endswith(SUFFIXES) and not each.startswith(".")]
+            tree.files += [folder / each for each in sorted(names) if folder / each != kustomization]
+    return tree
+
+
+def _describe_chart(folder: Path, values: Sequence[str]) -> Application:
+    return Application(" --values ".join([str(folder), *values]), Chart(str(folder), tuple(values)))
+
+
+def _is_component(folder: Path) -> bool:
+    return any(each.get("kind") == "Component" for each in read_mappings(find_kustomization(folder) or folder))
+
+
+def _find_values(chart: Path, charts: Sequence[Path], others: Sequence[Path]) -> list[Path]:
+    """Return the files of values for a chart: those in it, and those elsewhere that are named after it or have no other chart."""
+    inside = [each for each in chart.glob("*.y*ml") if VALUES.search(each.name) and each.stem != "values"]
+    inside += chart.glob("values/*.y*ml")
+    outside = []
+    for file in others:
+        is_named = chart.name in (*file.parent.parts[-2:], file.stem, VALUES.sub("", file.name))
+        if (VALUES.search(file.name) or file.parent.name == "values") and (is_named or len(charts) == 1):
+            outside.append(file)
+    return [*sorted(inside), *outside]
+
+
+class _Plain:
+    """The files that belong to no chart and no kustomization, sorted by what is in them."""
+
+    def __init__(self, limits: Limits, kustomizations: Sequence[Path]) -> None:
+        self._limits = limits
+        self._kustomizations = kustomizations
+        self.objects: dict[Path, list[Manifest]] = {}
+        self.unreadable: list[Path] = []
+        self.skipped: list[Path] = []
+
+    def add(self, file: Path) -> None:
+        """Read a file. One that was meant as a manifest is never skipped, however broken it is."""
+        try:
+            values = [each.value for each in read_documents(str(file), self._limits)]
+        except InvalidInput:
+            (self.unreadable if self._may_have_objects(file) else self.skipped).append(file)
+            return
+        if not any(map(_is_manifest, values)) or self._is_patch(file, values):
+            self.skipped += [file] if values else []
+            return
+        try:
+            self.objects[file] = [*read_manifests([str(file)], self._limits)]
+        except InvalidInput:
+            self.unreadable.append(file)
+
+    def split(self, folder: Path, files: Sequence[Path]) -> Iterator[tuple[Path, list[Path]]]:
+        """Yield files that belong together: all, unless subfolders such as staging and production differ about an object."""
+        by_folder: dict[Path, list[Path]] = {}
+        for file in files:
+            first, *rest = file.relative_to(folder).parts
+            by_folder.setdefault(folder / first if rest else folder, []).append(file)
+        contested = self._find_contested(files)
+        if not contested or [*by_folder] == [folder]:
+            yield folder, [*files]
+            return
+        shared: list[Path] = []
+        apart: dict[Path, list[Path]] = {}
+        for inner, own in by_folder.items():
+            if contested.intersection(own) or any(has_pods(each.value) for file in own for each in self.objects.get(file, ())):
+                apart[inner] = own
+            else:
+                shared += own
+        for inner, own in apart.items():
+            for name, group in self.split(inner, own):
+                yield name, [*group, *shared]
+
+    def _find_contested(self, files: Sequence[Path]) -> set[Path]:
+        """Return the files with an object of which another file has another version."""
+        first: dict[tuple[str, str, str], tuple[Path, Manifest]] = {}
+        contested: set[Path] = set()
+        for file in files:
+            for each in self.objects.get(file, ()):
+                if each.name:
+                    key = each.value["kind"], str(each.value["metadata"].get("namespace")), each.name
+                    other_file, other = first.setdefault(key, (file, each))
+                    if other.value != each.value:
+                        contested |= {file, other_file}
+        return contested
+
+    def _may_have_objects(self, file: Path) -> bool:
+        try:
+            return bool(OBJECT.search(read_text(str(file), self._limits)))
+        except InvalidInput:
+            return True
+
+    def _is_patch(self, file: Path, values: Sequence[Any]) -> bool:
+        """Whether a file is a patch that no kustomization names: it is where patches are, and no workload in it is whole."""
+        is_named = "patch" in re.split(r"(?:es)?[-_./]", "/".join(file.parts[-2:]).lower())
+        return (is_named or file.parent in self._kustomizations) and all(map(_is_partial, values))
+
+
+def _is_manifest(value: Any) -> bool:
+    """Whether a value is meant as an object or a list of objects. Values of charts have a `kind` at times, but no more."""
+    if isinstance(value, list):
+        return any(map(_is_manifest, value))
+    if not isinstance(value, dict):
+        return False
+    if str(value.get("apiVersion")).partition("/")[0] in TOOLS or value.get("kind") == "Config":
+        return False
+    if len({"apiVersion", "kind", "metadata", "spec", "items"} & value.keys()) >= 2:
+        return True
+    lists = [each for name, each in value.items() if name == "items" or name in BY_RESOURCE]
+    return any(_is_manifest(each) for each in lists)
+
+
+def _is_partial(value: Any) -> bool:
+    if not isinstance(value, dict) or value.get("kind") not in ("Deployment", "StatefulSet", "DaemonSet"):
+        return False
+    spec = value.get("spec")
+    return not (isinstance(spec, dict) and "selector" in spec and "template" in spec)

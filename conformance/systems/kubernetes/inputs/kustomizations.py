@@ -1,0 +1,86 @@
+"""What a kustomization is made of: the files and folders that it names, also those of its bases."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.files import KUSTOMIZATIONS
+
+RESOURCES = ("resources", "bases", "components")
+PLUGINS = ("generators", "transformers", "validators")
+PATHS = ("path", "paths", "files", "envs", "env", "crds", "configurations", "patches", "patchesStrategicMerge", "valuesFile")
+"""The other fields in which kustomize and its built-in plugins take a path, and so also a URL."""
+REMOTE = re.compile(r"(?:git::|(?:https?|ssh|git|oci|file)://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])", re.IGNORECASE)
+INLINE_URL = re.compile(r"(?:\bpath[\"']?:|^\s*-)\s*[\"']?(?:\S+=)?(https?://\S+)", re.IGNORECASE | re.MULTILINE)
+
+
+@dataclass(slots=True)
+class Parts:
+    """All that kustomize loads for a kustomization. Paths are absolute."""
+
+    folders: list[Path] = field(default_factory=list)
+    """The kustomization itself, and then its bases and components."""
+    resources: list[Path] = field(default_factory=list)
+    others: list[Path] = field(default_factory=list)
+    """Patches, and the files of generators."""
+    remote: list[str] = field(default_factory=list)
+    has_generators: bool = False
+    """Whether a chart or a plugin adds objects that are in no file."""
+
+
+def find_kustomization(folder: Path) -> Path | None:
+    """Return the file that makes a folder a kustomization."""
+    return next((folder / name for name in KUSTOMIZATIONS if os.path.isfile(folder / name)), None)
+
+
+def read_parts(folder: Path) -> Parts:
+    """Follow a kustomization to all its bases. What is wrong with them is for kustomize to say."""
+    parts = Parts()
+    _add_folder(parts, Path(os.path.realpath(folder)))
+    return parts
+
+
+def _add_folder(parts: Parts, folder: Path, *, has_plugins: bool = False) -> None:
+    file = find_kustomization(folder)
+    if file is None or folder in parts.folders:
+        return
+    parts.folders.append(folder)
+    for value in read_mappings(file):
+        parts.has_generators |= bool(value.get("helmCharts") or value.get("generators"))
+        _add_fields(parts, folder, value, has_plugins=has_plugins)
+
+
+def _add_fields(parts: Parts, folder: Path, value: Any, *, has_plugins: bool = False) -> None:
+    for key, text in _find_texts(value, ""):
+        is_plugin = key in PLUGINS or (has_plugins and key in RESOURCES)
+        name = text.partition("=")[2] if key == "files" and "=" in text and not REMOTE.match(text) else text
+        if REMOTE.match(name):
+            parts.remote.append(name)
+        elif "\n" in name or "\0" in name:  # A patch or the configuration of a plugin may be written in place.
+            parts.remote += INLINE_URL.findall(name) if is_plugin else []
+        elif os.path.isdir(path := Path(os.path.realpath(folder / name))):
+            _add_folder(parts, path, has_plugins=is_plugin)
+        elif key in RESOURCES and not is_plugin:
+            parts.resources.append(path)
+        elif path not in parts.others:
+            parts.others.append(path)
+            if is_plugin:
+                _add_fields(parts, folder, read_mappings(path))
+
+
+def _find_texts(value: Any, key: str) -> Iterator[tuple[str, str]]:
+    """Yield each path in a value, with the name of its field."""
+    if isinstance(value, dict):
+        for name, each in value.items():
+            yield from _find_texts(each, name)
+    elif isinstance(value, list):
+        for each in value:
+            yield from _find_texts(each, key)
+    elif isinstance(value, str) and key in (*RESOURCES, *PLUGINS, *PATHS):
+        yield key, value
