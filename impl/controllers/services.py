@@ -68,14 +68,15 @@ def ports(service: Object, pod: Object) -> list[Object]:
     """The ports of a service as a pod has them. A name that the pod does not know is left out."""
     found = []
     for port in service["spec"].get("ports") or ():
-        number = _number(port, pod)
+        number = target_port(port, pod)
         if number:
             own = {"name": port.get("name", ""), "port": number, "protocol": port["protocol"]}
             found.append(own | ({"appProtocol": port["appProtocol"]} if "appProtocol" in port else {}))
     return found
 
 
-def _number(port: Object, pod: Object) -> int:
+def target_port(port: Object, pod: Object) -> int:
+    """The number of the pod's port to which a port of a service leads, or 0 if the pod has none of that name."""
     target = port.get("targetPort") or port["port"]
     if isinstance(target, int):
         return target

@@ -57,7 +57,7 @@ def test_the_change_from_the_deployed_version():
 
 def test_a_change_that_the_api_server_rejects_names_its_line():
     Path("other.yaml").write_text(WEB.replace("app: web", "app: other"))
-    with pytest.raises(kubeproof.InvalidInput, match=r"^other\.yaml:1: Deployment web: .*immutable"):
+    with pytest.raises(kubeproof.InvalidInput, match=r"^other\.yaml:7: Deployment web: .*immutable"):
         kubeproof.manifests("other.yaml", deployed="web.yaml")
 
 

@@ -53,10 +53,14 @@ def prepare_namespace(server: Alone, value: Object) -> None:
         create(server, BY_RESOURCE["serviceaccounts"], {"metadata": {"name": account, "namespace": namespace}})
 
 
+def resource_of(kind: Kind) -> requests.Resource:
+    """The collection of a kind."""
+    return requests.Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)
+
+
 def create(server: Alone, kind: Kind, value: Object, *, is_dry: bool = False) -> Response:
     """Send an object to the server."""
-    resource = requests.Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)
-    request = requests.create(resource.path(value["metadata"].get("namespace", "")), value)
+    request = requests.create(resource_of(kind).path(value["metadata"].get("namespace", "")), value)
     return server.handle(request._replace(query={"dryRun": "All"} if is_dry else {}))
 
 
@@ -73,13 +77,13 @@ def store(server: Alone, found: Found) -> None:
         raise invalid(found, f"metadata: expected a valid name and namespace, got {key}", "metadata") from None
 
 
-def rejection(found: Found, response: Response) -> InvalidInput:
+def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInput:
     """The error for an object that the server has rejected, at the line of the first field that it names."""
     causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
     if response.code != 422 or not causes:
-        return invalid(found, f"the API server rejects it: {response.body['message']}")
+        return invalid(found, f"{prefix}the API server rejects it: {response.body['message']}")
     field, message = causes[0]["field"], causes[0]["message"]
-    return invalid(found, f"{field}: {UNRENDERED if '{{' in message else message}", field)
+    return invalid(found, f"{prefix}{field}: {UNRENDERED if '{{' in message else message}", field)
 
 
 def invalid(found: Found, problem: str, field: str = "") -> InvalidInput:

@@ -56,12 +56,15 @@ class Decoder:
     ignored: Counter[str] = field(default_factory=Counter)
     """Custom resources, webhooks and admission policies, by kind."""
     hooks: list[Manifest] = field(default_factory=list)
+    unread: dict[Ref, Manifest] = field(default_factory=dict)
+    """The objects that decide nothing by themselves, such as ConfigMaps and Secrets. Each is taken to have a namespace."""
     remarks: dict[str, str] = field(default_factory=dict)
     """What was not read as it is written. The key tells remarks of the same sort, of which the first is enough."""
 
     def decoded(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
         """The objects that count. Those without a namespace get this one, or that of their chart. Raises InvalidInput."""
         wanted = []
+        manifests = [*manifests]
         for manifest in manifests:
             if _is_passing_hook(manifest):
                 self.hooks.append(manifest)
@@ -70,6 +73,11 @@ class Decoder:
             elif versions.is_custom(manifest) or versions.group_of(manifest) == NOT_RUN:
                 self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
         of_chart = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced])
+        decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
+        for manifest in manifests:
+            if id(manifest) not in decisive and _metadata(manifest, "name"):
+                own = _metadata(manifest, "namespace") or namespace or (manifest.origin.source and of_chart) or "default"
+                self.unread[Ref(manifest.value["kind"], str(own), str(_metadata(manifest, "name")))] = manifest
         return [
             self._decoded(kind, manifest, namespace or (manifest.origin.source and of_chart) or "default", number)
             for number, (kind, manifest) in enumerate(wanted)

@@ -137,6 +137,7 @@ def _check_application(
         single_replicas=settings.single_replicas,
         scores=settings.scores,
         seed=settings.seed,
+        change=inputs.change,
     )
     events = [*dict.fromkeys(settings.events or ["rollout"] * bool(old))]
     try:

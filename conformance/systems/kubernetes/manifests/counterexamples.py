@@ -161,7 +161,7 @@ class _Run:
             template.workload
             for template in world.templates.all
             if violation.subject in (None, *[services[each] for each in (*template.services, *template.former_services)])
-            or violation.subject in [budgets[each] for each in template.budgets]
+            or violation.subject in [budgets[each] for each in (*template.budgets, *template.former_budgets)]
         }
         own = [each for number, each in enumerate(world.group.workloads) if number in concerned and not each.is_load]
         return replace(violation, workloads=tuple([each.ref for each in own]))

@@ -6,13 +6,35 @@ from dataclasses import dataclass
 from typing import Literal
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
+from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 Scores = Literal["even", "any"]
 READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
 """Other kinds, such as EndpointSlices, are not derived in a state: an invariant would find none, and hold in vain."""
+
+
+@dataclass(frozen=True, slots=True)
+class Missing:
+    """Something that pods require, and that the new version lacks."""
+
+    reference: Reference
+    message: str
+    is_left_behind: bool = False
+    """Whether a cluster that had the deployed version keeps it, so that only an installation lacks it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """What applying a version does that its objects do not tell."""
+
+    missing: tuple[Missing, ...] = ()
+    written: tuple[Ref, ...] = ()
+    """The autoscaled workloads whose replicas it sets. The others keep those that they have."""
+    resets: tuple[tuple[Ref, int], ...] = ()
+    """The workloads whose replicas it sets outside the limits of their autoscalers, each with that number."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,3 +53,4 @@ class Problem:
     """`even`: the scheduler's scores count, with all nodes equally loaded. `any`: a pod may go to any node that fits."""
     seed: int = 0
     """Decides the random walks that follow an unfinished search."""
+    change: Change = Change()

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
@@ -27,10 +27,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import agenda_of
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
-from kubeproof.conformance.systems.kubernetes.manifests.world.templates import source_of
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, source_of
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
-from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
+from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 
@@ -97,10 +98,33 @@ class Judge:
             own = own or [each for each in pods if number in each[0].services]
             if any(is_ready for _, is_ready in own):
                 is_protected = any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
+                # An outage that the change itself causes is no matter of replicas.
+                is_protected |= bool(stage.versions) and ref_of(group.services[number]) in world.inventory.reroutings
                 has_several = len(own) > 1 or ref_of(group.services[number]) in group.shared
                 (promised if has_several or is_protected or world.inventory.problem.single_replicas else single).append(number)
-        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()))
-        return state._replace(agenda=agenda_of(world, stage), promise=promise)
+        carried = self._carry_budgets(state, [each for each, is_ready in pods if is_ready], budgets) if stage.versions else ()
+        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried)
+        is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
+        return state._replace(agenda=agenda_of(world, stage), promise=promise, is_pruned=is_pruned)
+
+    def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
+        """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
+        healthy = Counter([number for each in ready for number in each.former_budgets if number not in met])
+        statuses = self._world.former_budgets.statuses(state) if healthy else ()
+        return tuple([(number, each.desired) for number, each in enumerate(statuses) if healthy[number] >= max(1, each.desired)])
+
+    def _find_counters(self, template: Template) -> Iterator[int]:
+        """Yield the counters to which a ready pod adds: those of Services, then of budgets, then of carried budgets."""
+        group = self._group
+        yield from template.services
+        yield from [len(group.services) + number for number in template.budgets]
+        if not self._world.inventory.former_selectors:
+            return
+        successor = group.workloads[template.workload].updated
+        labels = (template_of(successor)["metadata"].get("labels") or {}) if successor else {}
+        for number in {*template.budgets, *template.former_budgets}:
+            if number in template.budgets or selector_of(group.budgets[number]["spec"].get("selector")).matches(labels):
+                yield len(group.services) + len(group.budgets) + number
 
     def always(self, state: State) -> Sequence[Violation]:
         """The violations in any state of an event."""
@@ -129,8 +153,7 @@ class Judge:
     def _ready_on(self, number: int) -> int:
         phase, pods, _ = self._world.hosts.all[number]
         ready = [self._world.templates.of(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
-        first_budget = len(self._group.services)
-        return sum(1 << BITS * each for one in ready for each in (*one.services, *[first_budget + b for b in one.budgets]))
+        return sum(1 << BITS * each for one in ready for each in self._find_counters(one))
 
     def _broken_promises(self, key: tuple[Promise, int]) -> list[Violation]:
         promise, counts = key
@@ -145,13 +168,17 @@ class Judge:
                 selector = group.services[number]["spec"]["selector"]
                 is_new = self._world.inventory.old_selectors.get(ref, selector) != selector
                 labels = ",".join([f"{key}={value}" for key, value in selector.items()])
-                broken.append(Violation(name, ref, (), f"{ref} has no ready pod" + f" for its new selector {labels}" * is_new))
-        for number, required in promise.budgets:
-            if (healthy := ready(len(group.services) + number)) < required:
-                ref = ref_of(group.budgets[number])
-                broken.append(
-                    Violation("budget_kept", ref, (), f"{ref} requires {counted(required, 'ready pod')} and has {healthy}")
-                )
+                message = f"{ref} has no ready pod" + f" for its new selector {labels}" * is_new
+                if (rerouting := self._world.inventory.reroutings.get(ref)) and rerouting.ports:
+                    message += f" with a port named {listed([each['targetPort'] for each in rerouting.ports])}"
+                broken.append(Violation(name, ref, (), message))
+        first = len(group.services)
+        for offset, budgets in ((first, promise.budgets), (first + len(group.budgets), promise.carried_budgets)):
+            for number, required in budgets:
+                if (healthy := ready(offset + number)) < required:
+                    ref = ref_of(group.budgets[number])
+                    message = f"{ref} requires {counted(required, 'ready pod')} and has {healthy}"
+                    broken.append(Violation("budget_kept", ref, (), message + " for its new selector" * (offset > first)))
         return broken
 
     def _of_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
@@ -184,8 +211,11 @@ class Judge:
             phase, is_dead = pod & PHASE, world.hosts.phase(state, place) >= DEAD
             if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
                 continue
+            obstacles = world.templates.get_obstacles(state, pod)
             if phase <= NOMINATED:
-                return f"a pod of {ref} stays pending"
+                return f"a pod of {ref} stays pending" + (obstacles.scheduling and f": {obstacles.scheduling}")
+            if phase == STARTING and obstacles.start:
+                return f"a pod of {ref} cannot start: {obstacles.start}"
             if is_dead:
                 return f"a pod of {ref} stays on the dead node {world.topology.names[place]}"
             if phase == STARTING and is_attached_elsewhere(world, state, place, pod):

@@ -16,6 +16,17 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, completed, invented
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated
+from kubeproof.conformance.systems.kubernetes.manifests.changing import (
+    Release,
+    derive_change,
+    describe_change,
+    find_demanding,
+    is_pruned,
+    keeps_replicas,
+    merge_workloads,
+    require_updates,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -46,6 +57,9 @@ class Inputs:
     accepted: tuple[Acceptance, ...] = ()
     application: Application | None = None
     """What the objects were read or rendered from."""
+    change: Change = field(default_factory=Change)
+    former_change: Change = field(default_factory=Change)
+    """What applying the deployed version once more would do."""
 
     def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """The user's reason to accept a violation that concerns these objects; None if it is not accepted."""
@@ -71,8 +85,9 @@ def read_inputs(
     if [*paths, *deployed].count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
     decoder = Decoder((*DECISIVE, *resources), is_strict)
-    old = _version(Decoder(decoder.resources, is_strict=False).decoded(read_manifests(deployed, limits), namespace))
-    new = _version(decoder.decoded(read_manifests(paths, limits), namespace), old)
+    old_decoder = Decoder(decoder.resources, is_strict=False)
+    old = _version(old_decoder.decoded(read_manifests(deployed, limits), namespace))
+    new = _version(merge_workloads(old, decoder.decoded(read_manifests(paths, limits), namespace)), filter(keeps_replicas, old))
     if not any(template_of(each.value) for each in new):
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
         if any(each.kind.name in ABOUT_PODS for each in new):
@@ -89,14 +104,19 @@ def read_inputs(
     _require_predecessors(old, new)
     refs = {each.ref for each in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
-    kept = [each for each in old if each.ref not in refs and (each.is_saved or each.kind.name == "Node")]
+    kept = [each for each in old if each.ref not in refs and not is_pruned(each)]
     added = environment.assumed([*old, *new])
     shared = [each for each, _ in added]
-    for version in (old, [*kept, *new]):
-        admission.validate([*shared, *version])
-        limits.check()
+    releases = Release(old, old_decoder.unread), Release(new, decoder.unread)
+    admission.validate([*shared, *old])
+    require_updates(*releases, shared, limits)
+    admission.validate([*shared, *kept, *new])
+    limits.check()
+    change = derive_change(*releases) if deployed else Change()
+    if deployed:
+        said += describe_change(change, *releases)
     if not has_nodes:
-        machines, sentences = invented(nodes, [*{each.ref: each for each in (*old, *new)}.values()])
+        machines, sentences = invented(nodes, [*find_demanding(old, new)])
         shared, said = [*machines, *shared], [*sentences, *said]
     objects = [
         *shared,
@@ -110,6 +130,8 @@ def read_inputs(
         (*said, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
         (*_omitted(decoder),),
         (*accepted, *[acceptance for each in objects for acceptance in annotated(each)]),
+        change=change,
+        former_change=derive_change(releases[0], releases[0]),
     )
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import STAYING, limits_of, owner_of
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 AFTER_CHANGE = "Events without a rollout start after the change, with the pods of changed templates placed anew."
@@ -29,14 +29,12 @@ class Start(NamedTuple):
 
 def find_starts(problem: Problem, events: Sequence[str], only: Collection[Ref] = ()) -> Iterator[Start]:
     """Yield the starts of some events. The first one of each event has the replicas that are written."""
-    after = tuple([each for each in events if _starts_after_change(problem, each)])
-    others = tuple([each for each in events if each not in after])
-    written = []
-    if others:
-        written.append(Start(problem, others, only))
-    if after:
-        written.append(Start(apply_change(problem), after, only, (AFTER_CHANGE,)))
-    for start in written:
+    by_beginning: dict[tuple[bool, Change], list[str]] = {}
+    for event in events:
+        by_beginning.setdefault((_starts_after_change(problem, event), _select_change(problem, event)), []).append(event)
+    for (is_after, _), some in by_beginning.items():
+        assumptions = (AFTER_CHANGE,) if is_after else ()
+        start = Start(derive_problem(problem, some[0], is_at_minimum=False), tuple(some), only, assumptions)
         yield start
         lowered = [ref for ref in _find_minimums(start.problem) if not only or ref in only]
         concerned = tuple(filter(_starts_at_minimum, start.events))
@@ -46,12 +44,13 @@ def find_starts(problem: Problem, events: Sequence[str], only: Collection[Ref] =
 
 def derive_problem(problem: Problem, event: str, *, is_at_minimum: bool) -> Problem:
     """Return the problem in which the steps of a counterexample can be taken again."""
+    problem = replace(problem, change=_select_change(problem, event))
     if _starts_after_change(problem, event):
-        problem = apply_change(problem)
+        problem = _apply_change(problem)
     return _scale_to_minimum(problem) if is_at_minimum else problem
 
 
-def apply_change(problem: Problem) -> Problem:
+def _apply_change(problem: Problem) -> Problem:
     """Return the problem in which the new version has replaced the deployed one.
 
     The pods of a dump stay unless a rollout replaces them. Accounts, classes and claims that the change prunes stay for the
@@ -71,6 +70,14 @@ def apply_change(problem: Problem) -> Problem:
         if is_staying:
             staying.append(value)
     return replace(problem, objects=(*problem.objects, *staying), old=None)
+
+
+def _select_change(problem: Problem, event: str) -> Change:
+    """Return the part of the change that an event meets. Only an installation lacks what a cluster would keep."""
+    change = problem.change
+    if len(parse_event(event)) > 1:
+        change = replace(change, missing=tuple([each for each in change.missing if not each.is_left_behind]))
+    return change if applies_change(event) else Change(change.missing)
 
 
 def _keeps_pods(old: Json, new: Json) -> bool:

@@ -93,6 +93,8 @@ class Promise(NamedTuple):
     """Those with a single replica, whose outage is only a note."""
     budgets: tuple[tuple[int, int], ...] = ()
     """Each with the number of healthy pods that it requires."""
+    carried_budgets: tuple[tuple[int, int], ...] = ()
+    """The same for those that only their former selectors meet. Old pods count for them until new ones take their place."""
 
 
 class State(NamedTuple):
@@ -111,6 +113,8 @@ class State(NamedTuple):
     agenda: tuple[Due, ...] = ()
     promise: Promise = Promise()
     outage: Outage | None = None
+    is_pruned: bool = False
+    """Whether new pods lack what the change has removed."""
 
 
 class PodChange(NamedTuple):

@@ -57,10 +57,7 @@ class Relations:
         for workload in inventory.workloads:
             self._by_namespace.setdefault(workload.ref.namespace, []).append(workload)
         self._services = [(each, self._of_service(each)) for each in inventory.services]
-        self._budgets = [
-            (each, self._selected(selector_of(each["spec"].get("selector")), [each["metadata"]["namespace"]]))
-            for each in inventory.budgets
-        ]
+        self._budgets = [(each, self._of_budget(each)) for each in inventory.budgets]
         self._links = [*self._by_services(), *[some for _, some in self._budgets], *self._by_selectors(), *self._by_sharing()]
         self.limited = cache(self._limited)
 
@@ -113,6 +110,13 @@ class Relations:
         namespaces = [service["metadata"]["namespace"]]
         return [
             each for labels in selectors if labels for each in self._selected(selector_of({"matchLabels": labels}), namespaces)
+        ]
+
+    def _of_budget(self, budget: Json) -> list[Workload]:
+        selectors = [budget["spec"].get("selector"), self._inventory.former_selectors.get(ref_of(budget))]
+        namespaces = [budget["metadata"]["namespace"]]
+        return [
+            each for selector in selectors if selector is not None for each in self._selected(selector_of(selector), namespaces)
         ]
 
     def _selected(self, selector: Selector, namespaces: Iterable[str]) -> list[Workload]:

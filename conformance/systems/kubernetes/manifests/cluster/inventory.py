@@ -9,8 +9,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_reroutings
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, ROLLING, Workload, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, Workload, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 from kubeproof.impl.controllers.kinds import BY_NAME
@@ -53,6 +54,11 @@ class Inventory:
         self.old_selectors = {ref: each["spec"].get("selector") for ref, each in old.items() if ref.kind == "Service"}
         self.budgets = [self.api.defaulted(each) for each in self.of_kind("PodDisruptionBudget")]
         self.workloads = [*self._workloads(old, new, removed)]
+        self.reroutings = dict(find_reroutings(old, self.services, self.workloads)) if new is not old else {}
+        self.former_selectors = {
+            ref: old[ref]["spec"].get("selector") for ref in map(ref_of, self.budgets) if _is_reselected(ref, old, new)
+        }
+        """The selectors that budgets have lost by the change."""
         self.storage = Storage(self.api, self.objects, self.workloads)
 
     def of_kind(self, kind: str) -> list[Json]:
@@ -84,17 +90,30 @@ class Inventory:
             if ref.kind == "Pod" and not has_ended(pod) and (owner := owner_of(pod, given)) in owners:
                 pods.setdefault(owner, []).append(pod)
         limits = limits_of(self.objects)
+        change = self.problem.change
+        resets = dict(change.resets)
         for ref, value in given.items():
             if ref in owners:
                 installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
                 updated = None if ref in removed else installed
-                if new is not old and ref in new and (ref.kind in ROLLING or installed is None):
+                if new is not old and ref in new and (ref.kind != "Job" or installed is None):
                     updated = self._updated(installed, new[ref], limits.get(ref))
-                yield Workload(ref, installed, updated, new is old, tuple(pods.get(ref, ())), limits.get(ref))
+                own = tuple(pods.get(ref, ()))
+                yield Workload(
+                    ref,
+                    installed,
+                    updated,
+                    new is old,
+                    own,
+                    limits.get(ref),
+                    sets_replicas=ref in change.written,
+                    reset=resets.get(ref),
+                )
             elif ref.kind == "Pod" and not has_ended(value) and owner_of(value, given) not in owners:
                 has_started = bool(controller_of(value)) or value.get("status", {}).get("phase") == "Running"
                 pod = value if has_started else self.api.defaulted(value)
-                yield Workload(ref, pod, pod, pods=(value,) if has_started else (), is_load=bool(controller_of(value)))
+                updated = None if ref in removed and not controller_of(value) else pod
+                yield Workload(ref, pod, updated, pods=(value,) if has_started else (), is_load=bool(controller_of(value)))
 
     def _defaulted(self, value: Json, limits: tuple[int, int] | None) -> Json:
         if limits and "replicas" not in value["spec"]:
@@ -106,7 +125,9 @@ class Inventory:
         updated = self._defaulted(value, limits)
         if installed is None:
             return updated
-        if limits:  # The autoscaler, not the manifest, says how many replicas there are.
+        if (
+            limits and ref_of(value) not in self.problem.change.written
+        ):  # The autoscaler, not the manifest, says how many replicas there are.
             replicas = min(max(installed["spec"]["replicas"], limits[0]), limits[1])
             updated = updated | {"spec": updated["spec"] | {"replicas": replicas}}
         if updated["spec"] == installed["spec"]:
@@ -131,6 +152,10 @@ def _node(given: Json) -> Json:
 
 def _selects_pods(service: Json) -> bool:
     return bool(service["spec"].get("selector")) and service["spec"].get("type") != "ExternalName"
+
+
+def _is_reselected(ref: Ref, old: dict[Ref, Json], new: dict[Ref, Json]) -> bool:
+    return ref in old and ref in new and old[ref]["spec"].get("selector") != new[ref]["spec"].get("selector")
 
 
 def _is_modelled(value: Json) -> bool:

@@ -33,6 +33,10 @@ class Workload:
     """Those of its autoscaler."""
     is_load: bool = False
     """Whether it is the pod of a controller that is not modelled. Nothing is required of it."""
+    sets_replicas: bool = False
+    """Whether the first rollout overrides the replicas that its autoscaler has chosen."""
+    reset: int | None = None
+    """The replicas that the first rollout sets outside the limits of its autoscaler, until that corrects them."""
 
     def in_version(self, version: Version) -> Json | None:
         """The object that a version has."""
@@ -51,17 +55,21 @@ class Workload:
         given = [self.installed] if self.installed is self.updated else [self.installed, self.updated]
         return [each for each in given if each is not None]
 
+    def is_changed(self, old: Version, new: Version) -> bool:
+        """Whether applying a version after another one does anything."""
+        return self.in_version(old) != self.in_version(new) or (new.number == 1 and self.reset is not None)
+
     def changes_in(self, stages: Sequence[Stage]) -> int:
         """How many of the versions that the stages apply differ from the one before."""
         versions = [INSTALLED, *[version for stage in stages for version in stage.versions]]
-        return sum(self.in_version(old) != self.in_version(new) for old, new in pairwise(versions))
+        return sum(self.is_changed(old, new) for old, new in pairwise(versions))
 
     def replicas(self, stages: Sequence[Stage]) -> int:
         """The most pods that it wants to have; for a DaemonSet, on each node."""
         wanted = [each["spec"].get("replicas", each["spec"].get("parallelism", 1)) for each in self.versions]
         if self.limits and any("scale" in stage.events for stage in stages):
             wanted.append(self.limits[1])
-        return int(max(wanted))
+        return int(max(*wanted, self.reset or 0))
 
     def count_ordinals(self, *, is_scaled: bool) -> int:
         """Return for how many pods of a StatefulSet a search may need claims, at first or with its autoscaler and its dump."""
@@ -81,7 +89,7 @@ class Workload:
         generations = 1
         for number, stage in enumerate(stages):
             changes = self.changes_in(stages[: number + 1]) - self.changes_in(stages[:number])
-            is_disturbed = changes and any(each in FAULTS or each == "scale" for each in stage.events)
+            is_disturbed = changes and (self.reset is not None or any(each in (*FAULTS, "scale") for each in stage.events))
             generations = max(generations, 1 + changes + bool(is_disturbed) + ("failover" in stage.events))
         wanted = generations * self.replicas(stages)
         return wanted if self.ref.kind == "DaemonSet" else wanted + max(0, len(self.pods) - self.replicas(stages))

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import D
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem, Scores
+from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
@@ -48,6 +48,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     scores: Scores
     invariants: tuple[_Invariant, ...] = ()
     places: tuple[Place, ...] = ()
+    change: Change = Change()
 
 
 class _Metadata(Struct):
@@ -91,6 +92,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
             _Invariant(each.name, "eventually" if each.is_eventual else "always", each.expression) for each in problem.invariants
         ),
         tuple(places),
+        problem.change,
     )
     objects = [
         Event(action=action, actor="input", args={"object": value, SENTENCE: named(ref_of(value))})
@@ -142,7 +144,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
 def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
     invariants = [Invariant(each.name, each.expression, each.when == "eventually", "options") for each in options.invariants]
     resolved = tuple(each.resolved(READABLE) for each in invariants)
-    return Problem(tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores)
+    return Problem(tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores, change=options.change)
 
 
 def _events(counterexample: Counterexample) -> Iterator[Event]:

@@ -212,6 +212,6 @@ class _Examiner:
             singles = {ref_of(group.services[number]) for each in self._promises for number in each.single_services}
             if promised <= group.shared - self._kept and singles <= {*outages}:
                 checked.discard("available")
-            if not any(each.budgets for each in self._promises):
+            if not any(each.budgets or each.carried_budgets for each in self._promises):
                 checked.discard("budget_kept")
         return frozenset(checked)

@@ -109,8 +109,11 @@ class Narration:
     def _view(self, named: Named) -> PodView:
         world, (name, pod, place) = self._world, named
         template, phase, message = world.templates.of(pod), pod & PHASE, ""
+        obstacles = world.templates.get_obstacles(self.state, pod)
         if phase <= NOMINATED:
-            message = outlook(world, self.state, place, pod)[0].message
+            message = obstacles.scheduling or outlook(world, self.state, place, pod)[0].message
+        elif phase == STARTING and obstacles.start:
+            message = obstacles.start
         elif (
             phase == STARTING
             and world.hosts.phase(self.state, place) < DEAD

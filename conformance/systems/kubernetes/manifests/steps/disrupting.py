@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     State,
     in_phase,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Budgets
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -40,7 +41,7 @@ def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
     agenda = []
     for number, workload in enumerate(world.group.workloads):
         for old, new in pairwise(versions):
-            agenda += [Due("apply", number, new)] * (workload.in_version(old) != workload.in_version(new))
+            agenda += [Due("apply", number, new)] * workload.is_changed(old, new)
         agenda += [Due("scale_up", number)] * bool(workload.limits and "scale" in stage.events)
     return *agenda, *[Due(each) for each in stage.events if each in (*FAULTS, "failover")]
 
@@ -56,6 +57,8 @@ def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Mo
                 yield _applied(world, rest, due)
         elif due.event in ("scale_up", "scale_down"):
             yield from _scaled(world, rest, due)
+        elif due.event == "correct":
+            yield _correct_replicas(world, rest, due.workload)
         elif due.event == "drain":
             yield from _cordoned(world, rest, nodes, DRAINING)
         elif due.event == "upgrade" and UPGRADING not in _phases(world, state):
@@ -88,12 +91,18 @@ def _node(world: World, node: int) -> Ref:
 def _with_objects(world: World, state: State, workload: int, objects: tuple[int, ...]) -> State:
     """The state after a user has changed a workload. With fewer replicas, a budget may require fewer pods."""
     state = state._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
-    statuses = world.budgets.statuses(state._replace(outage=None))
-    budgets = [
+    promise = state.promise._replace(budgets=_lower(state.promise.budgets, world.budgets, state))
+    if promise.carried_budgets:
+        promise = promise._replace(carried_budgets=_lower(promise.carried_budgets, world.former_budgets, state))
+    return state._replace(promise=promise)
+
+
+def _lower(promised: Sequence[tuple[int, int]], budgets: Budgets, state: State) -> tuple[tuple[int, int], ...]:
+    statuses = budgets.statuses(state._replace(outage=None))
+    return tuple(
         (number, min(required, statuses[number].desired) if statuses[number].observed_generation else required)
-        for number, required in state.promise.budgets
-    ]
-    return state._replace(promise=state.promise._replace(budgets=tuple(budgets)))
+        for number, required in promised
+    )
 
 
 def _applied(world: World, state: State, due: Due) -> Move:
@@ -101,6 +110,9 @@ def _applied(world: World, state: State, due: Due) -> Move:
     objects = world.controllers.applied(due.workload, before, due.version)
     if objects:
         write = Write("apply", workload.ref, detail=_described(world, due.version))
+        if due.version.number == 1 and workload.reset is not None:
+            write = write._replace(detail=f"{write.detail}, which sets its replicas to {workload.reset}")
+            state = state._replace(agenda=(*state.agenda, Due("correct", due.workload)))
         return Move("user", (write,), _with_objects(world, state, due.workload, objects))
     own = [(pod, place) for pod, place in world.hosts.pods(state) if world.templates.of(pod).workload == due.workload]
     changes = [world.deletion("delete", state, place, pod) for pod, place in own]
@@ -114,6 +126,17 @@ def _described(world: World, version: Version) -> str:
     if version == INSTALLED:
         return "the template that it had at first"
     return "the new version" if version.number == 1 and world.inventory.problem.old is not None else "a new template"
+
+
+def _correct_replicas(world: World, state: State, number: int) -> Move:
+    """An autoscaler brings replicas that are outside its limits to the nearest one, whatever its metrics say."""
+    workload, objects = world.group.workloads[number], state.workloads[number]
+    assert workload.limits
+    present = world.controllers.objects[objects[0]]["spec"]["replicas"]
+    replicas = min(max(present, workload.limits[0]), workload.limits[1])
+    scaled = (world.controllers.with_spec(objects[0], replicas=replicas), *objects[1:])
+    write = Write("scale", workload.ref, before=present, after=replicas)
+    return Move("autoscaler", (write,), _with_objects(world, state, number, scaled))
 
 
 def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:

@@ -35,6 +35,8 @@ def outlook(world: World, state: State, place: int, pod: int) -> tuple[Outlook, 
 
 def scheduler_moves(world: World, state: State, place: int, pod: int, nodes: Sequence[int]) -> Iterator[Move]:
     """All that can happen to a pod that waits, with some of the nodes."""
+    if world.templates.get_obstacles(state, pod).scheduling:
+        return
     if world.templates.of(pod).claims and (claim := _awaited_claim(world, state, pod)) is not None:
         yield from _provisions(world, state, claim)
         return

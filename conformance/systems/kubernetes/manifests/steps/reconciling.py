@@ -223,6 +223,7 @@ class Reconciling:
         for number, each in enumerate(created):
             template = self._templates.of(each.pod)
             rejection = template.rejection or (world.quota_rejections[each.pod, tuple(sorted(present))] if is_limited else "")
+            rejection = self._templates.get_obstacles(state, each.pod).creation or rejection
             if template.node_name and template.node_name not in world.topology.number:
                 rejection = f"its nodeName {template.node_name} is not among the nodes"
             if rejection:

@@ -40,6 +40,8 @@ def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misp
         return _move(world, state, "reject_pod", node, pod, GONE, reason)
     if template.final == STARTING or (template.claims and is_attached_elsewhere(world, state, node, pod)):
         return None
+    if world.templates.get_obstacles(state, pod).start:
+        return None
     if template.final == COMPLETED:
         change = PodChange("complete", node, pod, NOWHERE, in_phase(pod & ~AWAITED, COMPLETED))
         return Move(KUBELET, (change,), world.hosts.changed(state, [change]))

@@ -59,7 +59,7 @@ def first_state(world: World) -> tuple[State, list[Named]]:
         workloads.append(objects)
         pods += own
     nodes = [world.hosts.numbers[Host(UNREACHABLE)] if is_down(each) else 0 for each in topology.nodes]
-    state = State(tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones))
+    state = State(tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones), is_pruned=len(world.scope.stages) == 1)
     state = world.hosts.changed(state, [PodChange(None, NOWHERE, GONE, each.place, each.pod) for each in pods])
     claims, placed = world.inventory.storage.claims, set()
     for _, pod, place in [each for each in pods if each.pod & PHASE >= STARTING]:

@@ -58,7 +58,8 @@ class Budgets:
     def _counted_as(self, pod: int) -> int | None:
         template = self._templates.of(pod)
         is_removed = pod & PHASE == COMPLETED and template.owner and "ttlSecondsAfterFinished" in template.owner["spec"]
-        return in_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if template.budgets and not is_removed else None
+        is_selected = template.budgets or template.former_budgets
+        return in_phase(pod & ~AWAITED, AS_COUNTED.get(pod & PHASE, PENDING)) if is_selected and not is_removed else None
 
     def _counted(self, key: tuple[tuple[int, ...], tuple[tuple[int, ...], ...]]) -> Statuses:
         pods, workloads = key

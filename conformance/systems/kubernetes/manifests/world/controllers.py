@@ -125,13 +125,15 @@ class Controllers:
         return number
 
     def applied(self, workload: int, objects: Objects, version: Version) -> Objects:
-        """The objects after a version was applied. It keeps the replicas that an autoscaler has set."""
+        """The objects after a version was applied. Unless it sets them, it keeps the replicas of an autoscaler."""
         given = self._workloads[workload]
         value = given.in_version(version)
         if value is None:
             return ()
         spec = value["spec"] | {"template": self._templates.abridged(value, version.number)}
-        if objects and given.limits and "replicas" in spec:
+        if objects and version.number == 1 and given.reset is not None:
+            spec["replicas"] = given.reset
+        elif objects and given.limits and "replicas" in spec and not (version.number == 1 and given.sets_replicas):
             spec["replicas"] = min(max(self.objects[objects[0]]["spec"]["replicas"], given.limits[0]), given.limits[1])
         metadata = {name: value["metadata"][name] for name in ("name", "namespace", "uid", "creationTimestamp")}
         if value["kind"] == "DaemonSet":

@@ -10,6 +10,7 @@ from hashlib import sha256
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import NO_OBSTACLES, Obstacles, find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -24,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     TEMPLATE,
     TERMINATING,
     UNREADY,
+    State,
 )
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.label_selectors import selector_of
@@ -72,6 +74,9 @@ class Template:
     budgets: tuple[int, ...]
     rejection: str
     """Why it can never be created."""
+    obstacles: Obstacles
+    former_budgets: tuple[int, ...]
+    """Those whose selector changes, and has selected it in the deployed version."""
 
 
 class Templates:
@@ -88,6 +93,10 @@ class Templates:
     def of(self, pod: int) -> Template:
         """The template of a pod."""
         return self.all[pod >> TEMPLATE]
+
+    def get_obstacles(self, state: State, pod: int) -> Obstacles:
+        """Return what keeps a pod from running in a state."""
+        return self.of(pod).obstacles if state.is_pruned else NO_OBSTACLES
 
     def abridged(self, value: Json, revision: int) -> Json:
         """The template of a workload with a digest for all that its controller only copies. That keeps each call short."""
@@ -177,11 +186,19 @@ class Templates:
             waits_to_be_available=bool(owner and owner["spec"].get("minReadySeconds")),
             is_daemon=kind == "DaemonSet",
             claims=claims,
-            services=_selecting(services, info),
+            services=tuple([each for each in _selecting(services, info) if self._has_ports(group.services[each], pod)]),
             former_services=_selecting([(each, {"matchLabels": labels} if labels else None) for each, labels in former], info),
             budgets=_selecting([(each, each["spec"].get("selector")) for each in group.budgets], info),
             rejection=next(filter(None, [storage.claims[each].rejection for each in claims]), ""),
+            obstacles=find_obstacles(self._inventory.problem.change.missing, info.namespace, body["spec"]),
+            former_budgets=_selecting(
+                [(each, self._inventory.former_selectors.get(ref_of(each))) for each in group.budgets], info
+            ),
         )
+
+    def _has_ports(self, service: Json, pod: Json) -> bool:
+        rerouting = self._inventory.reroutings.get(ref_of(service))
+        return rerouting is None or rerouting.serves(pod)
 
 
 def source_of(value: Json) -> str:

@@ -9,9 +9,10 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.daemon_pods import REQUIRED
@@ -145,7 +146,21 @@ class Traits:
             return False
         if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or self._group.limited:
             return False
+        if self._is_upset_by_change():
+            return False
         return self._has_plain_nodes() and self._has_plain_claims() and all(map(_has_plain_rules, self._pods))
+
+    def _is_upset_by_change(self) -> bool:
+        """Whether a change resets replicas, gives a budget another selector, or removes what the pods require."""
+        inventory = self._inventory
+        if any(each.reset is not None for each in self._group.workloads):
+            return True
+        if any(ref_of(each) in inventory.former_selectors for each in self._group.budgets):
+            return True
+        missing = inventory.problem.change.missing
+        if self._claims and any(each.reference.target.kind == "PersistentVolumeClaim" for each in missing):
+            return True  # The samples lack the claims of a StatefulSet.
+        return any(any(find_obstacles(missing, pod.namespace, dict(pod.spec))) for pod in self._pods)
 
     def _has_plain_nodes(self) -> bool:
         """Whether all nodes are in service, and what they can take depends on no other workload."""

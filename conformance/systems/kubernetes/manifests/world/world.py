@@ -35,6 +35,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import 
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import Likeness, Topology
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions, Traits
+from kubeproof.conformance.systems.kubernetes.objects.references import ref_of
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.controllers.taint_eviction import tolerance_s
 
@@ -93,6 +94,15 @@ class World:
         """Pods that are replaced faster than they terminate would pile up without end. No pod is created beyond so many."""
         nodes, stages = len(self.topology.nodes), self.scope.stages
         return sum((each.peak(stages) + 1) * (nodes if each.ref.kind == "DaemonSet" else 1) for each in self.group.workloads)
+
+    @cached_property
+    def former_budgets(self) -> Budgets:
+        """The budgets with the selectors that they had before the change."""
+        selectors, budgets = self.inventory.former_selectors, []
+        for each in self.group.budgets:
+            selector = selectors.get(ref_of(each), each["spec"].get("selector"))
+            budgets.append(each | {"spec": each["spec"] | {"selector": selector}})
+        return Budgets(budgets, self.inventory.api, self.templates, self.controllers, self.hosts, self.effort)
 
     def deletion(self, verb: Verb, state: State, place: int, pod: int, phase: int = TERMINATING) -> PodChange:
         """What happens to a pod that is deleted. One without a node is gone at once."""

@@ -257,7 +257,7 @@ def test_replicas_that_a_manifest_leaves_out(read):
         f"{web}---\n{{apiVersion: autoscaling/v1, kind: HorizontalPodAutoscaler, metadata: {{name: a}}, spec: {limits}}}"
     )
     assert of(scaled, "HorizontalPodAutoscaler")[0]["apiVersion"] == "autoscaling/v2"
-    assert [of(each, "Deployment")[0]["spec"]["replicas"] for each in (read(web), read(web, old=WEB), scaled)] == [1, 2, 3]
+    assert [of(each, "Deployment")[0]["spec"]["replicas"] for each in (read(web), read(web, old=WEB), scaled)] == [1, 1, 3]
 
 
 def dump(*pods):

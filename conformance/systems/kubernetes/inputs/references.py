@@ -1,0 +1,66 @@
+"""The objects without which a pod is not created, not scheduled or not started."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.impl.apiserver.strategy import Object
+
+CLASSES = {"priorityClassName": "PriorityClass", "runtimeClassName": "RuntimeClass"}
+SOURCES = {"ConfigMap": "configMap", "Secret": "secret"}
+"""The kinds that have keys, with the word by which the fields of a pod name them."""
+
+
+class Reference(NamedTuple):
+    """An object, or one key of a ConfigMap or Secret."""
+
+    target: Ref
+    key: str = ""
+
+    def __str__(self) -> str:
+        return f"the key {self.key} of {self.target}" if self.key else str(self.target)
+
+
+def find_references(namespace: str, spec: Object) -> Iterator[Reference]:
+    """Yield what the specification of a pod requires. Optional sources and secrets for pulling images are not required."""
+    yield Reference(Ref("Namespace", "", namespace))
+    if account := spec.get("serviceAccountName"):
+        yield Reference(Ref("ServiceAccount", namespace, account))
+    for field, kind in CLASSES.items():
+        if spec.get(field):
+            yield Reference(Ref(kind, "", spec[field]))
+    mounted = set()
+    for container in (*spec.get("initContainers", ()), *spec["containers"]):
+        mounted.update([each["name"] for each in container.get("volumeMounts", ())])
+        yield from _find_in_environment(namespace, container)
+    for volume in spec.get("volumes") or ():
+        if claim := volume.get("persistentVolumeClaim"):
+            yield Reference(Ref("PersistentVolumeClaim", namespace, claim["claimName"]))
+        elif volume["name"] in mounted:  # The kubelet skips the others (desired_state_of_world_populator.go).
+            yield from _find_in_volume(namespace, volume)
+
+
+def _find_in_environment(namespace: str, container: Object) -> Iterator[Reference]:
+    for kind, word in SOURCES.items():
+        for each in container.get("envFrom", ()):
+            yield from _require(kind, namespace, each.get(f"{word}Ref"))
+        for each in container.get("env", ()):
+            yield from _require(kind, namespace, each.get("valueFrom", {}).get(f"{word}KeyRef"))
+
+
+def _find_in_volume(namespace: str, volume: Object) -> Iterator[Reference]:
+    for source in (volume, *(volume.get("projected", {}).get("sources") or ())):
+        for kind, word in SOURCES.items():
+            yield from _require(kind, namespace, source.get(word))
+
+
+def _require(kind: str, namespace: str, source: Object | None) -> Iterator[Reference]:
+    if not source or source.get("optional"):
+        return
+    target = Ref(kind, namespace, source.get("name") or source.get("secretName", ""))
+    yield Reference(target)
+    for each in (source, *source.get("items", ())):
+        if "key" in each:
+            yield Reference(target, each["key"])

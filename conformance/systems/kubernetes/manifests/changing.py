@@ -1,0 +1,237 @@
+"""What a change does besides replacing objects: which updates are rejected, what pods lose, and which replicas are set."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.merging import merge, read_last_applied, read_written
+from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_references
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation, require_update
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Missing
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+
+NOT_PRUNED = {
+    HOOK: "",
+    "helm.sh/resource-policy": "keep",
+    "argocd.argoproj.io/sync-options": "prune=false",
+    "kustomize.toolkit.fluxcd.io/prune": "disabled",
+}
+"""Annotations, each with a part of its value, for which an object stays when a release no longer has it."""
+BUILT_IN = {
+    "ServiceAccount": ("default",),
+    "ConfigMap": ("kube-root-ca.crt",),
+    "Namespace": ("default", "kube-system", "kube-public"),
+}
+"""Objects that a cluster creates again, or refuses to delete."""
+WITH_IMMUTABLE_FIELDS = (
+    *("configmaps", "secrets", "rolebindings", "clusterrolebindings", "ingressclasses", "endpointslices"),
+    *("resourceclaims", "resourceclaimtemplates", "volumeattributesclasses"),
+)
+"""The resources that decide nothing in a search, and whose update can still be rejected."""
+CLASSES = ("StorageClass", "PriorityClass", "RuntimeClass")
+SECRET_MAKERS = ("Secret", "Certificate")
+"""How the names of custom kinds end whose controllers create a Secret: ExternalSecret, SealedSecret, VaultStaticSecret."""
+
+
+class Release(NamedTuple):
+    """One version of the input."""
+
+    objects: Sequence[Found]
+    unread: Mapping[Ref, Manifest]
+    """The objects that were not decoded."""
+
+
+def merge_workloads(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Found]:
+    """Yield the new objects, each workload as it is once it has been applied to the deployed one."""
+    deployed = {each.ref: each for each in old}
+    for each in new:
+        if each.kind.name in ROLLING and each.ref in deployed and not each.is_saved:
+            yield each._replace(value=merge(deployed[each.ref], deployed[each.ref].value, each))
+        else:
+            yield each
+
+
+def find_demanding(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Found]:
+    """Yield the objects that nodes are invented for. Pods of the deployed version must find theirs, too."""
+    latest = {each.ref: each for each in new}
+    for each in old:
+        if each.ref not in latest or _needs_other_nodes(each.value, latest[each.ref].value):
+            yield each
+    yield from latest.values()
+
+
+def is_pruned(deployed: Found) -> bool:
+    """Whether an object is deleted if the new version lacks it. A dump has more than the release, so all of it stays."""
+    return not (deployed.is_saved or deployed.kind.name == "Node" or has_annotation(deployed.value, NOT_PRUNED))
+
+
+def require_updates(old: Release, new: Release, assumed: Sequence[Found], limits: Limits) -> None:
+    """Raise InvalidInput for the first update that the API server rejects. Raises LimitReached."""
+    classes = {each.ref: each for each in (*assumed, *old.objects, *new.objects) if each.kind.name in CLASSES}
+    changed = [ref for ref, each in new.unread.items() if ref in old.unread and old.unread[ref].value != each.value]
+    deployed = {each.ref: each for each in (*old.objects, *_decode(old, changed))}
+    for each in (*new.objects, *_decode(new, changed)):
+        before = deployed.get(each.ref)
+        if before and before.value != each.value and not each.is_saved and each.kind.name != "HorizontalPodAutoscaler":
+            limits.check()
+            require_update(before, each, classes.values())
+
+
+def derive_change(old: Release, new: Release) -> Change:
+    """Return what applying the new version does to the references of pods, and to the replicas of autoscaled workloads."""
+    deployed = {each.ref: each for each in old.objects}
+    limits = autoscalers(new.objects)
+    written, resets = [], []
+    for each in new.objects:
+        if each.ref not in limits or each.ref not in deployed or each.is_saved:
+            continue
+        replicas = _get_replicas(read_written(each))
+        if replicas is None and not keeps_replicas(deployed[each.ref]):
+            replicas = 1
+        if replicas is not None:
+            written.append(each.ref)
+            if replicas != each.value["spec"].get("replicas"):
+                resets.append((each.ref, replicas))
+    return Change(tuple(_find_missing(old, new)), tuple(written), tuple(resets))
+
+
+def keeps_replicas(deployed: Found) -> bool:
+    """Whether a manifest without `replicas` leaves the deployed number alone. If the last one had the field, it sets 1."""
+    return _get_replicas(read_last_applied(deployed) or {}) is None
+
+
+def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]:
+    """Yield what a report says about a change."""
+    for ref, replicas in change.resets:
+        yield f"applying {ref} sets its replicas to {replicas}, outside the limits of its autoscaler, which corrects that later"
+    used = _find_users(new.objects)
+    for each in change.missing:
+        if each.reference in used:
+            yield f"{listed(map(str, used[each.reference]))}: {each.message}"
+    deployed = {each.ref: each for each in old.objects}
+    for each in new.objects:
+        before = deployed.get(each.ref)
+        if not before or "replicas" not in each.value.get("spec", {}) or _get_replicas(read_written(each)) is not None:
+            continue
+        if read_last_applied(before) is None:
+            yield f"the last manifest of {each.ref}, which the dump lacks, had no replicas: otherwise this one sets them to 1"
+    known = {*deployed, *[each.ref for each in new.objects], *old.unread, *new.unread, *_find_made_secrets(new)}
+    known.update([each.target for each in _find_users(old.objects)])
+    for target in dict.fromkeys([each.target for each in used]):
+        if target not in known and target.kind in (*SOURCES, "ServiceAccount") and not _is_built_in(target):
+            yield f"{target} exists: the new version uses it, and neither version has it"
+
+
+def _needs_other_nodes(old: Json, new: Json) -> bool:
+    before, after = template_of(old), template_of(new)
+    if not before or not after:
+        return False
+    has_more = old["spec"].get("replicas", 0) > new["spec"].get("replicas", 0)
+    return has_more or any(before["spec"].get(name) != after["spec"].get(name) for name in ("nodeSelector", "affinity"))
+
+
+def _decode(release: Release, refs: Iterable[Ref]) -> Iterator[Found]:
+    """Yield the objects that can be decoded. Secrets in repositories are often encrypted."""
+    for ref in refs:
+        if "sops" not in release.unread[ref].value:
+            with suppress(InvalidInput):
+                yield from Decoder(WITH_IMMUTABLE_FIELDS, is_strict=False).decoded([release.unread[ref]], ref.namespace)
+
+
+def _get_replicas(written: Json) -> int | None:
+    replicas = _get_mapping(written, "spec").get("replicas")
+    return replicas if isinstance(replicas, int) else None
+
+
+def _get_mapping(value: Mapping[str, Any], name: str) -> Json:
+    """Return a field of an object that was not validated."""
+    found = value.get(name)
+    return found if isinstance(found, dict) else {}
+
+
+def _is_built_in(ref: Ref) -> bool:
+    return ref.name in BUILT_IN.get(ref.kind, ())
+
+
+def _find_users(objects: Iterable[Found]) -> dict[Reference, list[Ref]]:
+    users: dict[Reference, list[Ref]] = {}
+    for each in objects:
+        if template := template_of(each.value):
+            for reference in dict.fromkeys(find_references(each.ref.namespace, template["spec"])):
+                users.setdefault(reference, []).append(each.ref)
+    return users
+
+
+def _find_made_secrets(release: Release) -> Iterator[Ref]:
+    for ref, manifest in release.unread.items():
+        if ref.kind != "Secret" and ref.kind.endswith(SECRET_MAKERS):
+            spec = _get_mapping(manifest.value, "spec")
+            target = _get_mapping(spec, "target") or _get_mapping(spec, "destination")
+            yield Ref("Secret", ref.namespace, str(spec.get("secretName") or target.get("name") or ref.name))
+
+
+def _find_pruned(old: Release, new: Release) -> set[Ref]:
+    pruned = {each.ref for each in old.objects if is_pruned(each)}
+    for ref, manifest in old.unread.items():
+        is_saved = not {"uid", "resourceVersion"}.isdisjoint(manifest.value["metadata"])
+        if not is_saved and not has_annotation(manifest.value, NOT_PRUNED):
+            pruned.add(ref)
+    pruned -= {*[each.ref for each in new.objects], *new.unread, *_find_made_secrets(new)}
+    return {ref for ref in pruned if not _is_built_in(ref)}
+
+
+def _find_missing(old: Release, new: Release) -> Iterator[Missing]:
+    pruned, before = _find_pruned(old, new), _find_users(old.objects)
+    for reference in before | _find_users(new.objects):
+        target = reference.target
+        if not reference.key:
+            if target in pruned:
+                yield Missing(reference, f"the change removes {target}")
+        elif target in new.unread and reference.key not in _read_keys(new.unread[target]):
+            yield from _explain_key(reference, old.unread.get(target), new.unread[target], was_used=reference in before)
+    yield from _find_claims_without_class(old, new, pruned)
+
+
+def _read_keys(manifest: Manifest, fields: Iterable[str] = ("data", "binaryData", "stringData")) -> set[str]:
+    return {str(key) for field in fields for key in _get_mapping(manifest.value, field)}
+
+
+def _explain_key(reference: Reference, old: Manifest | None, new: Manifest, *, was_used: bool) -> Iterator[Missing]:
+    """Yield why the new version lacks a key, unless something else seems to write it, as into an empty Secret."""
+    if old and reference.key in _read_keys(old, ["data", "binaryData"]):
+        yield Missing(reference, f"the change removes {reference}")
+    elif old and reference.key in _read_keys(old):
+        # The server has moved the key from stringData to data, where the patch that removes it does not look.
+        yield Missing(reference, f"the new version lacks {reference}, which only the deployed Secret keeps", is_left_behind=True)
+    elif not was_used and _read_keys(new):
+        yield Missing(reference, f"the new version lacks {reference}")
+
+
+def _find_claims_without_class(old: Release, new: Release, pruned: set[Ref]) -> Iterator[Missing]:
+    """Yield the claims that the change adds, and whose class it removes. Those that are bound need their class no more."""
+    deployed = {ref for each in old.objects for ref, _ in _find_claims(each)}
+    for each in new.objects:
+        for ref, spec in _find_claims(each):
+            class_ = Ref("StorageClass", "", spec.get("storageClassName", ""))
+            if class_ in pruned:
+                yield Missing(Reference(ref), f"the change removes {class_} of {ref}", is_left_behind=ref in deployed)
+
+
+def _find_claims(found: Found) -> Iterator[tuple[Ref, Json]]:
+    """Yield a claim, or those of the last pod of a StatefulSet, each with its specification."""
+    spec = found.value.get("spec", {})
+    if found.kind.name == "PersistentVolumeClaim":
+        yield found.ref, spec
+    for template in spec.get("volumeClaimTemplates", ()):
+        last = spec.get("ordinals", {}).get("start", 0) + spec["replicas"] - 1
+        name = f"{template['metadata'].get('name')}-{found.ref.name}-{last}"
+        yield Ref("PersistentVolumeClaim", found.ref.namespace, name), template.get("spec", {})
