@@ -1,8 +1,8 @@
 """Speed of `kubeproof manifests`, in seconds of one processor.
 
-Wanted: a rollout of 20 replicas without placement rules in 5 s, and of 10 with a spread constraint in 60 s; drain and zone loss
-of a dump with 100 nodes and 300 workloads in 5 minutes on two cores. Arguments are rendered charts: each is to take 5 s for
-all default events, at 3 to 48 nodes.
+Wanted: each default event for a Deployment or a StatefulSet of 100 replicas in 60 s, with and without a spread constraint and a
+budget; drain and zone loss of a dump with 100 nodes and 300 workloads in 5 minutes on two cores. Arguments are rendered charts:
+each is to take 10 s for all default events, on the nodes that are invented for it and on 48.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from itertools import product
 from random import Random
 
 from kubeproof.conformance.run.limits import Limits
@@ -23,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.systems.kubernetes.manifests import builders as b
 
 NODES, WORKLOADS = 100, 300
+REPLICAS = 100
 
 
 def dump() -> Iterator[Json]:
@@ -44,17 +46,30 @@ def measure(name: str, objects: Sequence[Json], events: Sequence[str]) -> None:
     outcomes = explore(Problem(tuple(objects)), events).outcomes
     verdicts = Counter([verdict.value for each in outcomes for verdict in each.properties.values()])
     states = sum(each.states for each in outcomes)
-    print(f"{name}: {time.process_time() - began:.1f} s, {states:,} states, {dict(verdicts)}", flush=True)
+    slowest = max(outcomes, key=lambda each: each.seconds)
+    seconds = f"{time.process_time() - began:.1f} s ({slowest.event} {slowest.seconds:.1f} s)"
+    print(f"{name}: {seconds}, {states:,} states, {dict(verdicts)}", flush=True)
+
+
+def build_large(kind: str, *, is_spread: bool, has_budget: bool) -> list[Json]:
+    """Return a workload with its Service. The pods of a StatefulSet have a zonal volume each."""
+    spec = {"volumeClaimTemplates": [b.claim_template("zonal")]} if kind == "StatefulSet" else {}
+    workload = b.workload("web", REPLICAS, kind, pod=b.spread("web") if is_spread else {}, **spec)
+    budgets = [b.budget("web", maxUnavailable=1)] if has_budget else []
+    return [*b.nodes(6), workload, b.service("web"), *budgets]
 
 
 def main(charts: Sequence[str]) -> None:
     for chart in charts:
-        for count in (3, 12, 48):
-            measure(f"{chart}, {count} nodes", read_inputs([chart], Limits(), nodes=Nodes(count)).objects, DEFAULT_EVENTS)
-    if not charts:
-        measure("20 replicas", [*b.nodes(6), b.workload("web", 20, cpu=1), b.service("web")], ["rollout"])
-        measure("10 replicas, spread", [*b.nodes(6), b.workload("web", 10, pod=b.spread("web")), b.service("web")], ["rollout"])
-        measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
+        for count in (None, 48):
+            objects = read_inputs([chart], Limits(), nodes=Nodes(count)).objects
+            measure(f"{chart}, {count or 'invented'} nodes", objects, DEFAULT_EVENTS)
+    if charts:
+        return
+    for kind, is_spread, has_budget in product(("Deployment", "StatefulSet"), (False, True), (False, True)):
+        name = f"{kind} of {REPLICAS}" + ", spread" * is_spread + ", budget" * has_budget
+        measure(name, build_large(kind, is_spread=is_spread, has_budget=has_budget), DEFAULT_EVENTS)
+    measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
 
 
 if __name__ == "__main__":
