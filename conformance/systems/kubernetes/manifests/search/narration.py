@@ -42,6 +42,7 @@ POD_PHASES: tuple[PodPhase, ...] = (
 )  # fmt: skip
 NODE_PHASES: tuple[NodePhase, ...] = ("ready", "draining", "draining", "cordoned", "dead", "unreachable")
 ATTACHED = "its volume is attached to another node"
+EXPLAINED_MAX = 10
 
 
 class _Told(NamedTuple):
@@ -85,7 +86,20 @@ class Narration:
             )
             for node in self._order
         ]
-        return Placement(tuple(nodes), tuple([self._view(each) for each in self._pods]))
+        queued = self._find_queued()
+        pods = [self._view_queued(each) if each in queued else self._view(each) for each in self._pods]
+        return Placement(tuple(nodes), tuple(pods))
+
+    def _find_queued(self) -> set[Named]:
+        """Return the pending pods if there are many, and the first can be bound. Explaining each one calls the scheduler."""
+        pending = [each for each in self._pods if each.place == NOWHERE and each.pod & PHASE < NOMINATED]
+        if len(pending) <= EXPLAINED_MAX or self._view(pending[0]).message:
+            return set()
+        return {*pending}
+
+    def _view_queued(self, named: Named) -> PodView:
+        template = self._world.templates.of(named.pod)
+        return PodView(named.name, self._world.group.workloads[template.workload].ref, "", "pending", template.revision)
 
     def blocked(self, reconciling: Reconciling) -> Iterator[Write]:
         """What is tried and rejected in the present state."""
