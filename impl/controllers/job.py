@@ -245,10 +245,14 @@ def _job_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
 
 
 def _pod_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
-    """The Job that counts a pod, or the pod itself if there is none."""
+    """The Job that counts a pod, or the pod itself if there is none.
+
+    A pod that names a Job is only looked at once it is being deleted, since the cache may just lack that Job (updatePod).
+    """
     yield from claimer_keys("Job", JOBS)(view, change)  # type: ignore[misc]
-    if change.new and is_tracked(change.new) and (not controller_of(change.new) or _is_abandoned(view, change.new)):
-        yield "pod", key_of(change.new)
+    pod = change.new
+    if pod and is_tracked(pod) and (not controller_of(pod) or (is_deleted(pod) and _is_abandoned(view, pod))):
+        yield "pod", key_of(pod)
 
 
 def _batching_s(change: Change) -> float:

@@ -3,4 +3,4 @@ system: scripted
 options: {script: cron-job, delays: true, crashes: true}
 expected: holds
 distinct:
-  - {size: {}, states: 421}
+  - {size: {}, states: 419}

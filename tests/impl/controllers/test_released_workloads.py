@@ -253,6 +253,17 @@ def test_a_stale_job_that_has_finished_gets_no_pod():
     assert len(bench.all("Pod")) == 1
 
 
+def test_a_pod_keeps_its_finalizer_while_its_job_is_not_cached():
+    """addPod, updatePod and deletePod"""
+    bench = Bench(JOB)
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "web", "uid": "unknown", "controller": True}
+    metadata = {"ownerReferences": [owner], "finalizers": ["batch.kubernetes.io/job-tracking"]}
+    bench.create("Pod", "web-1", metadata=metadata, spec=template()["spec"])
+    assert bench.get("Pod", "web-1")["metadata"]["finalizers"]
+    bench.delete("Pod", "web-1")
+    assert not bench.all("Pod")
+
+
 # ---- CronJob
 
 
