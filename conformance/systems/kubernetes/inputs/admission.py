@@ -9,7 +9,7 @@ from random import Random
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
@@ -39,7 +39,8 @@ def validate(objects: Iterable[Found]) -> None:
             store(server, each)
         elif not each.is_saved:
             prepare_namespace(server, each.value)
-            response = create(server, each.kind, without_addresses(each.value), is_dry=each.kind.name == "ResourceQuota")
+            is_dry = each.kind.name in ("ResourceQuota", *WEBHOOKS)
+            response = create(server, each.kind, without_addresses(each.value), is_dry=is_dry)
             if response.code >= 300 and response.code != 409:
                 raise rejection(each, response)
 

@@ -21,6 +21,10 @@ HOOK, HOOK_DELETION = "helm.sh/hook", "helm.sh/hook-delete-policy"
 LASTING_HOOKS = {"pre-install", "post-install", "pre-upgrade", "post-upgrade"}
 NOT_RUN = "admissionregistration.k8s.io"
 """The group of webhooks and admission policies. They may change or reject a pod, and are not run here."""
+WEBHOOKS = {
+    "MutatingWebhookConfiguration": "mutatingwebhookconfigurations",
+    "ValidatingWebhookConfiguration": "validatingwebhookconfigurations",
+}
 WORKLOADS = ("deployments", "statefulsets", "daemonsets", "replicasets", "replicationcontrollers", "jobs", "cronjobs")
 DECISIVE = (
     *WORKLOADS,

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE, request_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory, is_built_in
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import UNKNOWABLE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note
@@ -21,8 +22,8 @@ NOT_RUN = {
     "ReplicationController": "its controller is not run",
     "CSINode": "limits of attached volumes are not counted",
     "CSIStorageCapacity": "storage never runs out",
-    "MutatingWebhookConfiguration": "webhooks are not called",
-    "ValidatingWebhookConfiguration": "webhooks are not called",
+    "MutatingWebhookConfiguration": "what webhooks change or deny is unknown",
+    "ValidatingWebhookConfiguration": "what webhooks change or deny is unknown",
 }
 POD_FIELDS = {
     "resourceClaims": "its claims of devices are taken as granted on every node",
@@ -69,7 +70,24 @@ def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[st
         "The event failover alone means a failover during a rollout.": any({*each.events} == {"failover"} for each in stages),
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
-    return *[text for text, applies in candidates.items() if applies], *inventory.storage.assumptions
+    said = [text for text, applies in candidates.items() if applies]
+    return *said, *inventory.storage.assumptions, *dict.fromkeys(_of_dependencies(cluster))
+
+
+def _of_dependencies(cluster: Cluster) -> Iterator[str]:
+    inventory, dependencies = cluster.inventory, cluster.relations.dependencies
+    intercepting = dependencies.webhooks_of(inventory.workloads)
+    if intercepting and not inventory.is_dump:
+        yield "Webhooks are registered first in the event install, and after the installation in all others."
+    for webhook, definition in inventory.webhooks.definitions.items():
+        if webhook.service not in dependencies.backends:
+            yield f"The webhooks of {webhook.configuration} that no explored pod serves always respond."
+        for each in definition.get("matchConditions") or ():
+            if webhook in intercepting and UNKNOWABLE.search(each["expression"]):
+                yield f"The match condition {each['name']} of the webhook {webhook.name} is true."
+    needed = {service for each in dependencies.needs_of(inventory.workloads) for service in each.services}
+    for service in sorted(needed - dependencies.backends.keys()):
+        yield f"{service} selects no explored pod, and is always available."
 
 
 def not_modelled(inventory: Inventory) -> tuple[Note, ...]:

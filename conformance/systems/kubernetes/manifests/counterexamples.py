@@ -124,7 +124,9 @@ class _Run:
             violation = next((self._with_workloads(each) for each in found if (each.property, each.subject) == finding), None)
         if violation is None:
             return None
-        group, blocked = [each.ref for each in world.group.workloads], self.narration.blocked(self._search.reconciling)
+        group = [each.ref for each in world.group.workloads]
+        blocked = [*self.narration.blocked(self._search.reconciling)]
+        blocked += self._search.moves[self._stage].rejected(self.narration.state)
         return Counterexample(self._event, violation, tuple(group), self._start, tuple(self._steps), tuple(blocked), loop)
 
     def _is_at_rest(self) -> bool:

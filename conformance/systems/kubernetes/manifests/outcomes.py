@@ -15,6 +15,7 @@ Verb = Literal[
     "apply",  # a workload gets another template or specification; `detail` says which
     "create",  # a pod, ReplicaSet, ControllerRevision or claim
     "reject_create",  # admission rejects a pod of the workload `target`; `detail` is the API server's message
+    "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is the whole sentence
     "scale",  # `before` and `after` are the replicas
     "update",  # any other write to a workload, a ReplicaSet or the status of a budget; `detail` says what
     "delete",
@@ -25,6 +26,7 @@ Verb = Literal[
     "provision",  # the claim `target` gets a volume; `detail` says where it can be used
     "start",  # the pod runs, and is not ready
     "ready",
+    "unready",  # the pod is no longer ready; `detail` says what it waits for
     "available",  # minReadySeconds have passed
     "complete",  # a pod of a Job has succeeded
     "reject_pod",  # the kubelet rejects a pod; `detail` is the reason
@@ -64,7 +66,7 @@ class PodView(NamedTuple):
     revision: int
     """0 for the template that was installed, and higher for later ones."""
     message: str = ""
-    """Why the pod cannot be scheduled, in the scheduler's words, or why it cannot start."""
+    """Why the pod cannot be scheduled, in the scheduler's words, or why it cannot start or become ready."""
 
 
 class NodeView(NamedTuple):

@@ -6,7 +6,8 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, template_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     State,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import agenda_of
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import FOLLOWS, explain_unready
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, source_of
@@ -41,6 +43,7 @@ PROPERTIES = {
     "rollout_ends": "Once converged, all replicas are new and available, unless OnDelete, a partition or a pause holds them.",
     "drain_ends": "Once converged, no drain is blocked.",
     "pods_placed": "Once converged, no pod waits for a node or a volume, is rejected at creation, or stays on a dead node.",
+    "pods_ready": "Once converged, no pod waits for a quorum, a Service or a webhook to become ready.",
     "spread_kept": "Once converged, each DoNotSchedule constraint is within its maxSkew, over live, uncordoned nodes.",
     "comes_to_rest": "From every state, the cluster can converge.",
 }
@@ -54,12 +57,12 @@ def applicable(scope: Scope) -> list[str]:
     """The properties that an event may be able to break in a group."""
     group, stages = scope.group, scope.stages
     pods = [pod for each in group.workloads if not each.is_load for pod in scope.inventory.samples[each]]
-    is_rolling = any(each.ref.kind in ROLLING for each in group.workloads)
     applies = {
         "available": len(stages) > 1 and bool(group.services),
         "budget_kept": len(stages) > 1 and bool(group.budgets),
-        "rollout_ends": is_rolling and any(map(_ends_a_rollout, stages)),
+        "rollout_ends": any(_ends_a_rollout(scope, each, stage) for each in group.workloads for stage in stages),
         "drain_ends": any(each in ("drain", "upgrade") for stage in stages for each in stage.events),
+        "pods_ready": group.has_needs or any(REPORT_POD in each for each in group.webhooks.values()),
         "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
     }
     return [
@@ -68,7 +71,12 @@ def applicable(scope: Scope) -> list[str]:
     ]
 
 
-def _ends_a_rollout(stage: Stage) -> bool:
+def _ends_a_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
+    """An installation counts for a workload that waits for others. It may stop without any pod that waits for a node."""
+    if workload.ref.kind not in ROLLING:
+        return False
+    if len(scope.stages) == 1:
+        return workload in scope.group.dependents and not workload.pods
     return bool(stage.versions) and not stage.versions[-1].is_bad
 
 
@@ -97,6 +105,8 @@ class Judge:
             own = [each for each in pods if number in (each[0].former_services if stage.versions else each[0].services)]
             own = own or [each for each in pods if number in each[0].services]
             if any(is_ready for _, is_ready in own):
+                if all(each.needs.is_leader_only for each, _ in own):  # Such a Service has one ready pod at most.
+                    own = [each for each in own if each[1]]
                 is_protected = any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
                 # An outage that the change itself causes is no matter of replicas.
                 is_protected |= bool(stage.versions) and ref_of(group.services[number]) in world.inventory.reroutings
@@ -105,7 +115,7 @@ class Judge:
         carried = self._carry_budgets(state, [each for each, is_ready in pods if is_ready], budgets) if stage.versions else ()
         promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried)
         is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
-        return state._replace(agenda=agenda_of(world, stage), promise=promise, is_pruned=is_pruned)
+        return state._replace(agenda=agenda_of(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
 
     def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
         """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
@@ -141,10 +151,12 @@ class Judge:
             rejections = [self._reconciling.rejection(state, each) for each in self._reconciling.of_workload(state, number, own)]
             rejection = next(filter(None, rejections), "")
             ref = self._group.workloads[number].ref
+            ends_rollout = _ends_a_rollout(self._world.scope, self._group.workloads[number], stage)
             problems = {
-                "rollout_ends": self._unfinished(state, number, own, rejection) if _ends_a_rollout(stage) else "",
+                "rollout_ends": self._unfinished(state, number, own, rejection) if ends_rollout else "",
                 "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
                 "pods_placed": f"a pod of {ref} is rejected: {rejection}" if rejection else self._unplaced(state, ref, own),
+                "pods_ready": self._unready(state, ref, own),
                 "spread_kept": self._skewed(state, ref, own, pods),
             }
             yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
@@ -189,14 +201,21 @@ class Judge:
 
     def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
         world, ref = self._world, self._group.workloads[number].ref
-        if ref.kind not in ROLLING or not state.workloads[number]:
+        if not state.workloads[number]:
             return ""
         spec = world.controllers.objects[state.workloads[number][0]]["spec"]
         strategy, source = spec.get("updateStrategy", {}), source_of(spec["template"])
         if spec.get("paused") or strategy.get("type") == "OnDelete":
             return ""
         living = [pod for pod, place in pods if world.hosts.phase(state, place) < DEAD]
-        new = sum(pod & PHASE == AVAILABLE and world.templates.of(pod).source == source for pod in living)
+        # A pod that only the leader keeps from being ready is as far as it can get.
+        done = [
+            pod
+            for pod, place in pods
+            if pod & PHASE == AVAILABLE or explain_unready(world, state, place, pod) == FOLLOWS
+            if world.hosts.phase(state, place) < DEAD
+        ]
+        new = sum(world.templates.of(pod).source == source for pod in done)
         # A DaemonSet wants one pod on each node, where a surge may have put two.
         nodes = {place for _, place in pods if world.hosts.phase(state, place) < DEAD}
         replicas = spec.get("replicas", len(nodes) + (bool(rejection) and len(nodes) == len(living)))
@@ -220,6 +239,18 @@ class Judge:
                 return f"a pod of {ref} stays on the dead node {world.topology.names[place]}"
             if phase == STARTING and is_attached_elsewhere(world, state, place, pod):
                 return f"a pod of {ref} cannot start on {world.topology.names[place]}: its volume is attached to another node"
+        return ""
+
+    def _unready(self, state: State, ref: Ref, pods: Pods) -> str:
+        world = self._world
+        if not world.group.dependents:
+            return ""
+        for pod, place in pods:
+            reason = explain_unready(world, state, place, pod)
+            if pod & PHASE == STARTING and world.hosts.phase(state, place) < DEAD:
+                reason = world.gates.find_rejection(state, REPORT_POD, world.templates.of(pod))
+            if reason and reason != FOLLOWS:
+                return f"a pod of {ref} never becomes ready: {reason}"
         return ""
 
     def _skewed(self, state: State, ref: Ref, own: Pods, pods: Pods) -> str:

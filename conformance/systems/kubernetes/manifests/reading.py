@@ -10,7 +10,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, completed, invented
@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     merge_workloads,
     require_updates,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
@@ -84,7 +85,7 @@ def read_inputs(
     """
     if [*paths, *deployed].count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
-    decoder = Decoder((*DECISIVE, *resources), is_strict)
+    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict)
     old_decoder = Decoder(decoder.resources, is_strict=False)
     old = _version(old_decoder.decoded(read_manifests(deployed, limits), namespace))
     new = _version(merge_workloads(old, decoder.decoded(read_manifests(paths, limits), namespace)), filter(keeps_replicas, old))
@@ -105,6 +106,7 @@ def read_inputs(
     refs = {each.ref for each in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
     kept = [each for each in old if each.ref not in refs and not is_pruned(each)]
+    validate_needs([*old, *new])
     added = environment.assumed([*old, *new])
     shared = [each for each, _ in added]
     releases = Release(old, old_decoder.unread), Release(new, decoder.unread)

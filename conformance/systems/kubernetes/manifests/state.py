@@ -115,6 +115,8 @@ class State(NamedTuple):
     outage: Outage | None = None
     is_pruned: bool = False
     """Whether new pods lack what the change has removed."""
+    is_installed: bool = False
+    """Whether the installation has converged."""
 
 
 class PodChange(NamedTuple):

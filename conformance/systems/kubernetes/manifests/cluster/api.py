@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, re
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import (
     NAMESPACES,
     POD_DISRUPTION_BUDGETS,
@@ -68,12 +69,12 @@ class Api:
                 if kind == "ResourceQuota":
                     self.quotas.setdefault(stored["metadata"]["namespace"], []).append(stored)
 
-    def handle(self, request: Request, *, is_dry_run: bool = False) -> Response:
+    def handle(self, request: Request, *, is_dry_run: bool = False, webhooks: Webhooks = Webhooks.SKIPPED) -> Response:
         """Send a request to the server."""
         self._requests += 1
         if self._requests % CHECK_EVERY == 0:
             self._limits.check()
-        return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request)
+        return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request, webhooks)
 
     def namespaces(self) -> list[Json]:
         """All namespaces so far."""
@@ -87,7 +88,7 @@ class Api:
         """Raise InvalidInput unless the server lets one version of an object replace another."""
         path = RESOURCES[old["kind"]].path(*key_of(old))
         self._created(old, is_dry_run=False)
-        response = self.handle(replace(path, _as_written(new)), is_dry_run=True)
+        response = self.handle(replace(path, as_written(new)), is_dry_run=True)
         self.handle(Request("DELETE", path, query={"propagationPolicy": "Background"}))
         if response.code >= 400:
             raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {response.body['message']}")
@@ -133,7 +134,7 @@ class Api:
         namespace, resource = value["metadata"].get("namespace", ""), resource_of(value)
         if namespace:
             self._prepare(namespace, "default")
-        response = self.handle(create(resource.path(namespace), _as_written(value)), is_dry_run=is_dry_run)
+        response = self.handle(create(resource.path(namespace), as_written(value)), is_dry_run=is_dry_run)
         if response.code == CONFLICT:
             response = self.handle(get(resource.path(*key_of(value))))
         if response.code >= 400:
@@ -158,7 +159,7 @@ def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[s
     api.handle(create(PODS.path(namespace), body))
     api.handle(merge(f"{PODS.path(namespace, SUBJECT)}/status", {"status": pod["status"]}))
     for path, (budget, status) in zip(paths, budgets, strict=True):
-        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), _as_written(budget)))
+        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), as_written(budget)))
         api.handle(merge(f"{path}/status", {"status": budget_status_json(status)}))
     request = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": SUBJECT}}
     response = api.handle(create(f"{PODS.path(namespace, SUBJECT)}/eviction", request))
@@ -213,7 +214,7 @@ def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
     return body
 
 
-def _as_written(value: Json) -> Json:
+def as_written(value: Json) -> Json:
     """An object without what a server has added, so that another one accepts it."""
     metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace", "labels", "annotations")}
     return {name: each for name, each in value.items() if name != "status"} | {"metadata": metadata}

@@ -2,18 +2,20 @@
 
 The capacity of nodes joins no workloads here. Whether it may get short is found out during the search (capacity.py).
 
-Neither does a Service, as no step reads its endpoints. The scheduler's default spreading uses its selector, but only together
+Neither does a Service, unless a step reads its endpoints (dependencies.py). The default spreading uses its selector, but only
 with that of the pod's ReplicaSet or StatefulSet. A Service of several groups is available if one of them always has a ready
 pod for it. If none does, they are explored together, for this Service alone (exploration.py).
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.dependencies import Dependencies
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
@@ -46,6 +48,12 @@ class Group(NamedTuple):
     """The namespaces whose quotas may be used up."""
     shared: frozenset[Ref]
     """The Services that also select pods of other groups."""
+    webhooks: Mapping[Webhook, set[Operation]] = {}
+    """Those that fail closed, with the requests for these workloads that they intercept."""
+    has_needs: bool = False
+    """Whether the readiness of some pods depends on others."""
+    dependents: frozenset[Workload] = frozenset()
+    """The workloads with webhooks or needs. Their steps depend on which other pods run, and not only on where these are."""
 
 
 class Relations:
@@ -59,10 +67,11 @@ class Relations:
         self._services = [(each, self._of_service(each)) for each in inventory.services]
         self._budgets = [(each, self._of_budget(each)) for each in inventory.budgets]
         self._links = [*self._by_services(), *[some for _, some in self._budgets], *self._by_selectors(), *self._by_sharing()]
+        self.dependencies = Dependencies(inventory, self.backends())
         self.limited = cache(self._limited)
 
     def groups(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
-        """The smallest sets of workloads that are independent of each other, in the order of the input."""
+        """The smallest sets of workloads that depend on no others, in the order of the input."""
         joined = {workload: [workload] for workload in self._inventory.workloads}
         for link in (*self._links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
             for other in link[1:] if not all(each.is_load for each in link) else ():
@@ -73,7 +82,8 @@ class Relations:
         ordered: dict[int, list[Workload]] = {}
         for workload, members in joined.items():
             ordered.setdefault(id(members), []).append(workload)
-        return [tuple(members) for members in ordered.values() if not all(each.is_load for each in members)]
+        groups = [tuple(members) for members in ordered.values() if not all(each.is_load for each in members)]
+        return self.dependencies.complete(groups)
 
     def group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
         """Some workloads with what selects them."""
@@ -83,7 +93,10 @@ class Relations:
         limited = self.limited(stages) & {each.ref.namespace for each in own}
         members = set(workloads)
         shared = [ref_of(each) for each, selected in self._services if own & {*selected} and not members.issuperset(selected)]
-        return Group(tuple(workloads), services, budgets, limited, frozenset(shared))
+        webhooks = self.dependencies.webhooks_of(workloads)
+        has_needs = bool(self.dependencies.needs_of(workloads))
+        dependents = frozenset(filter(self.dependencies.is_dependent, workloads))
+        return Group(tuple(workloads), services, budgets, limited, frozenset(shared), webhooks, has_needs, dependents)
 
     def backends(self) -> dict[Ref, list[Workload]]:
         """The workloads whose pods each Service may select."""

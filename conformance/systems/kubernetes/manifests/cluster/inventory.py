@@ -7,10 +7,12 @@ from functools import cached_property
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_reroutings
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Webhooks
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, Workload, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
@@ -59,6 +61,7 @@ class Inventory:
             ref: old[ref]["spec"].get("selector") for ref in map(ref_of, self.budgets) if _is_reselected(ref, old, new)
         }
         """The selectors that budgets have lost by the change."""
+        self.webhooks = Webhooks([each for each in self.objects if ref_of(each) not in removed or each["kind"] not in WEBHOOKS])
         self.storage = Storage(self.api, self.objects, self.workloads)
 
     def of_kind(self, kind: str) -> list[Json]:

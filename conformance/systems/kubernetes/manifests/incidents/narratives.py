@@ -140,6 +140,10 @@ def _happening(write: Write) -> str:
             return f"the eviction of {write.target.name} is rejected: {write.detail}"
         case "reject_create":
             return f"a new pod of {_short(write.target)} is rejected: {write.detail}"
+        case "reject_request":
+            return write.detail
+        case "unready":
+            return f"{_short(write.target)} is no longer ready: {write.detail}"
         case "provision":
             volume = write.detail if write.detail.startswith("the ") else f"a volume {write.detail}"
             return f"{_short(write.target)} gets {volume}"
@@ -189,10 +193,12 @@ def ending(counterexample: Counterexample) -> Iterator[str]:
     workloads = counterexample.violation.workloads
     waiting: dict[str, list[str]] = {}
     for pod in last.pods:
-        if pod.message and (pod.workload in workloads or not workloads):
-            waiting.setdefault(pod.message, []).append(pod.name)
+        if pod.message and pod.phase == "unready":  # It may be what the concerned pods wait for.
+            waiting.setdefault(f"not ready: {pod.message}", []).append(pod.name)
+        elif pod.message and (pod.workload in workloads or not workloads):
+            waiting.setdefault(f"Pending: {pod.message}", []).append(pod.name)
     for message, names in waiting.items():
-        yield f"{f'pod {names[0]} is' if len(names) == 1 else f'pods {some(names)} are'} Pending: {message}"
+        yield f"{f'pod {names[0]} is' if len(names) == 1 else f'pods {some(names)} are'} {message}"
 
 
 def _pods(placement: Placement) -> dict[str, Json]:

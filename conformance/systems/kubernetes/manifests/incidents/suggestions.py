@@ -20,6 +20,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
@@ -73,7 +74,8 @@ class Adviser:
         order, tried = count(), {_key({})}
 
         def extend(chosen: tuple[Remedy, ...], cause: Counterexample) -> None:
-            for remedy in remedies(cause, self._with(_changes(chosen))):
+            objects = self._with(_changes(chosen))
+            for remedy in (*dependency_remedies(cause, objects), *remedies(cause, objects)):
                 longer = (*chosen, remedy)
                 if (key := _key(_changes(longer))) not in tried:
                     tried.add(key)
@@ -182,9 +184,11 @@ def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ..
 def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
     """Tell a property that holds from one that is no longer checked, as when no pod gets ready any more.
 
-    The exception is a spread constraint that has become a preference, which its drawback says.
+    The exceptions are a spread constraint that has become a preference, and pods that wait for no others any more.
     """
     violation = counterexample.violation
+    if violation.property == "pods_ready" or (violation.property, counterexample.event) == ("rollout_ends", "install"):
+        return True
     return violation.property in outcome.properties or (violation.property == "spread_kept" and violation.subject in changes)
 
 

@@ -26,11 +26,13 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     PHASE,
     STARTING,
     TERMINATING,
+    UNREADY,
     Move,
     PodChange,
     State,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import outlook
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import explain_unready
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.steps.starting import Named
@@ -134,6 +136,8 @@ class Narration:
             and is_attached_elsewhere(world, self.state, place, pod)
         ):
             message = ATTACHED
+        elif phase == UNREADY:
+            message = explain_unready(world, self.state, place, pod)
         node = world.topology.names[place] if phase >= NOMINATED and place != NOWHERE else ""
         return PodView(name, world.group.workloads[template.workload].ref, node, POD_PHASES[phase], template.revision, message)
 

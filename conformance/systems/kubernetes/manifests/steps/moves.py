@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     COMPLETED,
@@ -16,9 +17,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Move,
     State,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.steps.admitting import admit, find_rejected
 from kubeproof.conformance.systems.kubernetes.manifests.steps.disrupting import event_moves, node_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.failing_over import FAILOVER, failover_moves, takeover_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import scheduler_moves
+from kubeproof.conformance.systems.kubernetes.manifests.steps.probing import probe_move
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconcile, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import kubelet_move, taint_move
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -40,7 +43,8 @@ class Moves:
         pods = self._world.hosts.pods(state)
         self._world.effort.spend(3 + len(pods) // 4)
         reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
-        if move := self._at_once(state, pods, reconciles):
+        move = self._at_once(state, pods, reconciles)
+        if move and not (self._world.group.webhooks and find_rejected(self._world, state, move)):
             self._world.effort.spend(1)
             return [move]
         moves = []
@@ -55,6 +59,15 @@ class Moves:
         pods = self._world.hosts.pods(state)
         self._world.effort.spend(3 + len(pods) // 2)
         return self._sources(state, pods, [] if state.outage else [*self._reconciling.reconciles(state, pods)])
+
+    def rejected(self, state: State) -> list[Write]:
+        """The requests that webhooks reject in a state, apart from the creations of pods."""
+        if not self._world.group.webhooks:
+            return []
+        pods = self._world.hosts.pods(state)
+        reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
+        moves = [move for _, source in self._attempts(state, pods, reconciles) for move in source]
+        return [*dict.fromkeys(filter(None, [find_rejected(self._world, state, each) for each in moves]))]
 
     def _at_once(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> Move | None:
         world = self._world
@@ -75,6 +88,12 @@ class Moves:
         return None
 
     def _sources(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> list[tuple[str, Iterable[Move]]]:
+        sources = self._attempts(state, pods, reconciles)
+        if not self._world.group.webhooks:
+            return sources
+        return [(kind, admit(self._world, state, source)) for kind, source in sources]
+
+    def _attempts(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> list[tuple[str, Iterable[Move]]]:
         world, reconciling = self._world, self._reconciling
         nodes = world.topology.distinct(state)
         sources: list[tuple[str, Iterable[Move]]] = [(each.plan.actor, reconciling.moves(state, each)) for each in reconciles]
@@ -95,6 +114,8 @@ class Moves:
 
     def _on_node(self, state: State, node: int, pod: int) -> Iterator[Move]:
         if move := kubelet_move(self._world, state, node, pod, may_be_misplaced=self._may_misplace):
+            yield move
+        if self._world.group.has_needs and (move := probe_move(self._world, state, node, pod)):
             yield move
         if not state.outage and (move := taint_move(self._world, state, node, pod)):
             yield move

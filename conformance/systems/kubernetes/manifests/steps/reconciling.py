@@ -6,6 +6,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain, product
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import CREATE_POD
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -226,6 +227,7 @@ class Reconciling:
             rejection = self._templates.get_obstacles(state, each.pod).creation or rejection
             if template.node_name and template.node_name not in world.topology.number:
                 rejection = f"its nodeName {template.node_name} is not among the nodes"
+            rejection = rejection or world.gates.find_rejection(state, CREATE_POD, template)
             if rejection:
                 start = [index for index, one in enumerate(operations) if isinstance(one, Creation)][number]
                 stopped = (Creation, Deletion) if self._kinds[reconcile.workload] == "StatefulSet" else Creation

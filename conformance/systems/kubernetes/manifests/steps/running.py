@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import NO_NEEDS
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Verb
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -45,7 +46,7 @@ def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misp
     if template.final == COMPLETED:
         change = PodChange("complete", node, pod, NOWHERE, in_phase(pod & ~AWAITED, COMPLETED))
         return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
-    if template.final == UNREADY:
+    if template.final == UNREADY or template.needs != NO_NEEDS:
         return _move(world, state, "start", node, pod, in_phase(pod, UNREADY))
     return _move(world, state, "ready", node, pod, in_phase(pod, READY if template.waits_to_be_available else AVAILABLE))
 

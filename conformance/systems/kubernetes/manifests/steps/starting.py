@@ -7,6 +7,7 @@ from functools import reduce
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import view_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import NO_NEEDS
 from kubeproof.conformance.systems.kubernetes.manifests.events import EARLIER, INSTALLED, Version
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -149,11 +150,12 @@ def _as_found(world: World, value: Json, pod: int, *, is_new: bool = False) -> I
     place, status = world.topology.number[node], value.get("status") or {}
     containers = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
     reasons = [each["state"]["waiting"].get("reason") for each in containers if (each.get("state") or {}).get("waiting")]
+    waits_for_others = world.templates.of(pod).needs != NO_NEEDS and not is_ready(value) and not reasons
     if is_deleted(value):
         pod = in_phase(pod, TERMINATING)
     elif is_new or phase(value) != "Running":
         pod = in_phase(pod, STARTING) if {*reasons} <= {*PASSING} else world.templates.stuck(pod, STARTING)
-    elif is_down(world.topology.nodes[place]):
+    elif is_down(world.topology.nodes[place]) or waits_for_others:
         pod = in_phase(pod, UNREADY)
     else:
         pod = in_phase(pod, AVAILABLE) if is_ready(value) or not status.get("conditions") else world.templates.stuck(pod, UNREADY)

@@ -10,6 +10,7 @@ from hashlib import sha256
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import Needs, find_needs
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import NO_OBSTACLES, Obstacles, find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
@@ -77,6 +78,7 @@ class Template:
     obstacles: Obstacles
     former_budgets: tuple[int, ...]
     """Those whose selector changes, and has selected it in the deployed version."""
+    needs: Needs
 
 
 class Templates:
@@ -189,6 +191,7 @@ class Templates:
             services=tuple([each for each in _selecting(services, info) if self._has_ports(group.services[each], pod)]),
             former_services=_selecting([(each, {"matchLabels": labels} if labels else None) for each, labels in former], info),
             budgets=_selecting([(each, each["spec"].get("selector")) for each in group.budgets], info),
+            needs=find_needs(group.workloads[workload].versions[-1], body),
             rejection=next(filter(None, [storage.claims[each].rejection for each in claims]), ""),
             obstacles=find_obstacles(self._inventory.problem.change.missing, info.namespace, body["spec"]),
             former_budgets=_selecting(

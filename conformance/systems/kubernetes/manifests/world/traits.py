@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import DISKS, Group, claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import DELETE_POD
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import is_down, words_in
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
@@ -104,7 +105,8 @@ class Traits:
         recreates = any(
             each["spec"].get("strategy", {}).get("type") == "Recreate" for one in self._group.workloads for each in one.versions
         )
-        is_counted = bool(self._group.limited or self._invariants or "failover" in self._events)
+        may_stay = any(DELETE_POD in each for each in self._group.webhooks.values())
+        is_counted = bool(self._group.limited or self._invariants or "failover" in self._events or may_stay)
         return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
 
     @property
@@ -136,7 +138,7 @@ class Traits:
         bound, whatever the other pods do. A mechanism that changes this has to be excluded here.
         """
         workload, *others = self._group.workloads
-        if others or workload.ref.kind not in ("Deployment", "StatefulSet") or workload.pods:
+        if others or workload.ref.kind not in ("Deployment", "StatefulSet") or workload.pods or self._group.dependents:
             return False
         if (
             workload.installed is None
@@ -220,7 +222,12 @@ class Traits:
         return is_merged or (is_lone_daemon and is_undisturbed)
 
     def _is_unobserved(self, stage: Stage) -> bool:
-        """Invariants see every state but those of the installation, and a failover may come between any two steps."""
+        """Invariants see every state but those of the installation, and a failover may come between any two steps.
+
+        A step that depends on other pods may become impossible while it waits, except in an empty cluster, where pods only come.
+        """
+        if self._group.dependents and (stage.events or self._inventory.is_dump):
+            return False
         return not stage.events or not (self._invariants or "failover" in stage.events)
 
 

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Budgets
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Controllers
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Crowding, Mode
+from kubeproof.conformance.systems.kubernetes.manifests.world.endpoints import Endpoints, Gates
 from kubeproof.conformance.systems.kubernetes.manifests.world.scheduling import Scheduling
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import Likeness, Topology
@@ -78,6 +79,8 @@ class World:
         )
         self.hosts = Hosts()
         self.templates = Templates(inventory, group)
+        self.endpoints = Endpoints(group, self.templates, self.hosts)
+        self.gates = Gates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
         self.controllers = Controllers(group.workloads, self.templates, effort)
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
         self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)

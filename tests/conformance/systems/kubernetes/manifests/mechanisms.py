@@ -29,6 +29,23 @@ def service(name: str, **spec: Any) -> Json:
     return b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 443}], **spec)
 
 
+def webhook(name: str, operation: str = "CREATE", resource: str = "pods", **fields: Any) -> Json:
+    """The configuration of a webhook behind the Service with this name."""
+    own = {
+        "name": f"{name}.example.com",
+        "admissionReviewVersions": ["v1"],
+        "sideEffects": "None",
+        "clientConfig": {"service": {"name": name, "namespace": "default"}},
+        "rules": [{"apiGroups": ["*"], "apiVersions": ["*"], "operations": [operation], "resources": [resource]}],
+    }
+    head = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration"}
+    return head | {"metadata": {"name": name}, "webhooks": [own | fields]}
+
+
+def ready_when(text: str, workload: Json) -> Json:
+    return workload | {"metadata": workload["metadata"] | {"annotations": {"kubeproof.io/ready-when": text}}}
+
+
 def violated(found: Outcome) -> set[str]:
     assert found.properties
     assert "unknown" not in found.properties.values()

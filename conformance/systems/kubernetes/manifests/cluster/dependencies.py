@@ -1,0 +1,74 @@
+"""The Services that a workload depends on: those of the webhooks that intercept its requests, and those that it is ready with.
+
+A dependency has a direction, as no step of a Service's pods reads their clients. So each group is explored with the groups that
+it depends on, and two clients of one webhook stay apart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import NO_NEEDS, Needs, find_needs
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, template_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
+
+class Dependencies:
+    """What the workloads of an inventory depend on. A Service whose pods are not explored is taken as available."""
+
+    def __init__(self, inventory: Inventory, backends: Mapping[Ref, Sequence[Workload]]) -> None:
+        self._inventory = inventory
+        self.backends = {ref: some for ref, some in backends.items() if not all(each.is_load for each in some)}
+        """The Services whose pods are explored, with the workloads that they may select."""
+        self._intercepted: dict[Workload, dict[Webhook, set[Operation]]] = {}
+        self._needs: dict[Workload, set[Needs]] = {}
+        for workload in inventory.workloads:
+            self._intercepted[workload] = self._find_intercepted(workload)
+            needs = {find_needs(workload.versions[-1], template_of(each)) for each in workload.versions}
+            self._needs[workload] = needs - {NO_NEEDS}
+
+    def webhooks_of(self, workloads: Iterable[Workload]) -> dict[Webhook, set[Operation]]:
+        """Return the webhooks that intercept requests for some workloads, with these requests."""
+        webhooks: dict[Webhook, set[Operation]] = {}
+        for workload in workloads:
+            for webhook, operations in self._intercepted[workload].items():
+                webhooks.setdefault(webhook, set()).update(operations)
+        return webhooks
+
+    def needs_of(self, workloads: Iterable[Workload]) -> set[Needs]:
+        """Return the needs that some workloads declare, in any version."""
+        return {each for workload in workloads for each in self._needs[workload]}
+
+    def is_dependent(self, workload: Workload) -> bool:
+        """Return whether a workload has a webhook or declares needs."""
+        return bool(self._intercepted[workload] or self._needs[workload])
+
+    def complete(self, groups: Sequence[tuple[Workload, ...]]) -> list[tuple[Workload, ...]]:
+        """Return the groups, each with those that it depends on, directly or not."""
+        group_of = {workload: group for group in groups for workload in group}
+        completed = []
+        for group in groups:
+            members = {*group}
+            while missing := self._providers(members) - members:
+                members.update(*[group_of.get(each, (each,)) for each in missing])
+            is_alone = len(members) == len(group)
+            completed.append(group if is_alone else tuple([each for each in self._inventory.workloads if each in members]))
+        return [*dict.fromkeys(completed)]
+
+    def _providers(self, workloads: set[Workload]) -> set[Workload]:
+        services = [each.service for each in self.webhooks_of(workloads)]
+        services += [service for each in self.needs_of(workloads) for service in each.services]
+        return {workload for service in services if service in self.backends for workload in self.backends[service]}
+
+    def _find_intercepted(self, workload: Workload) -> dict[Webhook, set[Operation]]:
+        webhooks = self._inventory.webhooks
+        intercepted: dict[Webhook, set[Operation]] = {}
+        for webhook in webhooks.definitions:
+            if webhook.service not in self.backends or workload.is_load:
+                continue
+            for pod in self._inventory.samples[workload]:
+                if operations := webhooks.find_intercepted(webhook, workload, dict(pod.object)):
+                    intercepted.setdefault(webhook, set()).update(operations)
+        return intercepted

@@ -1,0 +1,97 @@
+"""What the readiness of a pod depends on, as the annotation `kubeproof.io/ready-when` declares it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from difflib import get_close_matches
+from typing import NamedTuple
+
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.files import shown
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+
+ANNOTATION = "kubeproof.io/ready-when"
+CONDITION = re.compile(r"leader|quorum(?: +(?P<size>[1-9][0-9]{0,8}))?|service +(?:(?P<namespace>[\w-]+)/)?(?P<name>[\w-]+)")
+DECLARING = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")
+MAJORITY = -1
+
+
+class Needs(NamedTuple):
+    """All that has to be true for a running pod to be ready."""
+
+    is_leader_only: bool = False
+    quorum: int = 0
+    """So many pods of its workload have to run, itself included, or the MAJORITY of the replicas."""
+    services: tuple[Ref, ...] = ()
+    """Each has to have an endpoint."""
+
+
+NO_NEEDS = Needs()
+
+
+def find_needs(workload: Json, template: Json) -> Needs:
+    """Return the needs of the pods of a template. Its annotation replaces that of the workload."""
+    annotations = (workload["metadata"].get("annotations") or {}) | (template.get("metadata", {}).get("annotations") or {})
+    if workload["kind"] not in DECLARING or ANNOTATION not in annotations:
+        return NO_NEEDS
+    return _parse(annotations[ANNOTATION], workload["metadata"]["namespace"])
+
+
+def validate_needs(objects: Sequence[Found]) -> None:
+    """Raise InvalidInput at the line of the first annotation that is wrong."""
+    services = [each.ref for each in objects if each.kind.name == "Service"]
+    for found in objects:
+        # Controllers copy annotations to what they create.
+        if found.origin is None or found.value["metadata"].get("ownerReferences"):
+            continue
+        for keys, text in _annotations(found.value):
+            if problem := _find_problem(found, keys[-1], text, services):
+                raise found.origin.invalid(f"{found.ref}: {keys[-1]}: {problem}", *keys)
+
+
+def _annotations(value: Json, keys: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield the annotations of an object and of its templates that may mean this one, each with the keys that lead to it."""
+    for name, text in value.get("metadata", {}).get("annotations", {}).items():
+        if get_close_matches(name, [ANNOTATION], cutoff=0.85):
+            yield (*keys, "metadata", "annotations", name), text
+    for field in ("template", "jobTemplate"):
+        if template := value.get("spec", {}).get(field):
+            yield from _annotations(template, (*keys, "spec", field))
+
+
+def _find_problem(found: Found, name: str, text: str, services: Sequence[Ref]) -> str:
+    if name != ANNOTATION:
+        return f"unknown annotation, did you mean {ANNOTATION}?"
+    if found.kind.name not in DECLARING:
+        return "expected it on a Deployment, StatefulSet, DaemonSet or ReplicaSet, or on its pod template"
+    try:
+        needs = _parse(text, found.ref.namespace)
+    except ValueError as error:
+        return str(error)
+    if needs.quorum == MAJORITY and found.kind.name == "DaemonSet":
+        return "expected quorum N, since a DaemonSet has no replicas"
+    for each in needs.services:
+        if each not in services:
+            hint = similar(each.name, [one.name for one in services if one.namespace == each.namespace])
+            return f"expected a Service of the input, got {each.namespace}/{each.name}{hint}"
+    return ""
+
+
+def _parse(text: str, namespace: str) -> Needs:
+    """Read conditions, which commas or lines separate. Raises ValueError."""
+    needs = NO_NEEDS
+    for part in re.split(r"\s*[,\n]\s*", text.strip()):
+        found = CONDITION.fullmatch(part)
+        if not found:
+            raise ValueError(f"expected leader, quorum, quorum N or service [NAMESPACE/]NAME, got {shown(part)}")
+        if part == "leader":
+            needs = needs._replace(is_leader_only=True)
+        elif found["name"]:
+            needs = needs._replace(services=(*needs.services, Ref("Service", found["namespace"] or namespace, found["name"])))
+        elif needs.quorum:
+            raise ValueError("expected one quorum, got two")
+        else:
+            needs = needs._replace(quorum=int(found["size"] or MAJORITY))
+    return needs

@@ -1,0 +1,171 @@
+"""Admission webhooks that fail closed: while their Service has no endpoint, the API server rejects what they intercept.
+
+The reference API server decides what that is. It gets each request with one webhook registered, which it cannot reach.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from functools import cached_property
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api, as_written
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.webhook_calls import Webhooks as Calls
+from kubeproof.impl.client.requests import PODS, create, delete_by_name, merge
+from kubeproof.impl.client.view import key_of
+
+UNKNOWABLE = re.compile(r"\bauthorizer\b|\bdryRun\b")
+"""A match condition with one of these words cannot be evaluated here, and is taken as true."""
+CONTROLLERS = {
+    "Deployment": "replicaset-controller",
+    "ReplicaSet": "replicaset-controller",
+    "StatefulSet": "statefulset-controller",
+    "DaemonSet": "daemon-set-controller",
+    "Job": "job-controller",
+}
+NODE = "any"
+ACCOUNT = "system:serviceaccount:kube-system:"
+
+
+class Operation(NamedTuple):
+    """A kind of request that the search sends for a workload. `resource` is empty for the workload itself."""
+
+    verb: str
+    resource: str
+    words: str
+
+
+CREATE_POD = Operation("CREATE", "pods", "the creation of a pod")
+DELETE_POD = Operation("DELETE", "pods", "the deletion of a pod")
+EVICT_POD = Operation("CREATE", "pods/eviction", "the eviction of a pod")
+BIND_POD = Operation("CREATE", "pods/binding", "the binding of a pod")
+REPORT_POD = Operation("UPDATE", "pods/status", "the status of a pod")
+CREATE_SET = Operation("CREATE", "replicasets", "the creation of a ReplicaSet")
+UPDATE_SET = Operation("UPDATE", "replicasets", "the update of a ReplicaSet")
+APPLY = Operation("UPDATE", "", "the new version")
+
+
+class Webhook(NamedTuple):
+    """A webhook with `failurePolicy: Fail`, and the configuration that has it."""
+
+    configuration: Ref
+    name: str
+    service: Ref | None
+    """None if it is called at a URL."""
+
+
+class Webhooks:
+    """The webhooks of an input that fail closed."""
+
+    def __init__(self, objects: Sequence[Json]) -> None:
+        self._objects = objects
+        self.definitions: dict[Webhook, Json] = {}
+        for configuration in objects:
+            if configuration["kind"] not in WEBHOOKS:
+                continue
+            for each in configuration.get("webhooks") or ():
+                if each.get("failurePolicy", "Fail") == "Fail":
+                    service = each["clientConfig"].get("service")
+                    ref = Ref("Service", service["namespace"], service["name"]) if service else None
+                    self.definitions[Webhook(ref_of(configuration), each["name"], ref)] = each
+
+    def find_intercepted(self, webhook: Webhook, workload: Workload, pod: Json) -> set[Operation]:
+        """Return the requests for a workload and one of its pods that a webhook intercepts."""
+        value, rules = workload.versions[-1], self.definitions[webhook].get("rules") or ()
+        operations = [each for each in _operations_of(value) if any(_may_match(rule, each, value) for rule in rules)]
+        if not operations:
+            return set()
+        api = self._api
+        subjects = _subjects(value, pod)
+        api.admitted(workload.ref.namespace, subjects[0])  # This creates its namespace and its account.
+        # The webhook comes last and goes first, so that it does not intercept these requests.
+        present = [*subjects, self._configuration(webhook)]
+        for each in present:
+            api.handle(create(RESOURCES[each["kind"]].path(key_of(each).namespace), each))
+        intercepted = set()
+        for operation in operations:
+            request = _request(operation, value, subjects, pod["spec"])
+            response = api.handle(request, is_dry_run=True, webhooks=Calls.UNREACHABLE)
+            if f'failed calling webhook "{webhook.name}"' in response.body.get("message", ""):
+                intercepted.add(operation)
+        for each in reversed(present):
+            api.handle(delete_by_name(_path(each), gracePeriodSeconds=0, propagationPolicy="Background"))
+        return intercepted
+
+    @cached_property
+    def _api(self) -> Api:
+        return Api([each for each in self._objects if each["kind"] != "ResourceQuota"])
+
+    def _configuration(self, webhook: Webhook) -> Json:
+        definition = self.definitions[webhook]
+        conditions = [each for each in definition.get("matchConditions") or () if not UNKNOWABLE.search(each["expression"])]
+        return {
+            "apiVersion": "admissionregistration.k8s.io/v1",
+            "kind": webhook.configuration.kind,
+            "metadata": {"name": webhook.configuration.name},
+            "webhooks": [definition | {"matchConditions": conditions}],
+        }
+
+
+def _operations_of(workload: Json) -> list[Operation]:
+    operations = [CREATE_POD, DELETE_POD, EVICT_POD, BIND_POD, REPORT_POD]
+    if workload["kind"] in ROLLING:
+        operations.append(APPLY)
+    if workload["kind"] == "Deployment":
+        operations += [CREATE_SET, UPDATE_SET]
+    return operations
+
+
+def _may_match(rule: Json, operation: Operation, workload: Json) -> bool:
+    """Return False for a rule that is about other requests. Most are, and that saves calling the server."""
+    resource = (operation.resource or RESOURCES[workload["kind"]].plural).partition("/")[0]
+    return any(each.partition("/")[0] in ("*", resource) for each in rule.get("resources") or ())
+
+
+def _subjects(workload: Json, pod: Json) -> list[Json]:
+    """Return the objects that requests change: the pod, the workload unless it is a pod or a Job, and its ReplicaSet."""
+    namespace, name = key_of(workload)
+    metadata = pod["metadata"] | {"namespace": namespace, "name": f"{name}-1"}
+    subjects = [as_written({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": pod["spec"] | {"nodeName": NODE}})]
+    if workload["kind"] in ROLLING:
+        subjects.append(as_written(workload))
+    if workload["kind"] == "Deployment":
+        spec = {field: workload["spec"][field] for field in ("replicas", "selector", "template")}
+        subjects.append(subjects[0] | {"apiVersion": "apps/v1", "kind": "ReplicaSet", "spec": spec})
+    return subjects
+
+
+def _request(operation: Operation, workload: Json, subjects: Sequence[Json], spec: Json) -> Request:
+    """Return a request in the name of its sender, since match conditions often exempt components. `spec` is that of a new pod."""
+    pod, last = subjects[0], subjects[-1]
+    namespace, name = key_of(pod)
+    renamed = {"metadata": pod["metadata"] | {"name": f"{workload['metadata']['name']}-0"}}
+    change = {"metadata": {"annotations": {"kubeproof.io/changed": "true"}}}
+    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}}
+    binding = {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": name}, "target": {"kind": "Node", "name": NODE}}
+    controller = ACCOUNT + CONTROLLERS[workload["kind"]] if workload["kind"] in CONTROLLERS else ""
+    request, user = {
+        CREATE_POD: (create(PODS.path(namespace), pod | renamed | {"spec": spec}), controller),
+        DELETE_POD: (delete_by_name(_path(pod)), controller),
+        EVICT_POD: (create(f"{_path(pod)}/eviction", eviction), ""),
+        BIND_POD: (create(f"{_path(pod)}/binding", binding), "system:kube-scheduler"),
+        REPORT_POD: (merge(f"{_path(pod)}/status", {"status": {"phase": "Running"}}), f"system:node:{NODE}"),
+        CREATE_SET: (create(RESOURCES["ReplicaSet"].path(namespace), last | renamed), f"{ACCOUNT}deployment-controller"),
+        UPDATE_SET: (merge(_path(last), change), f"{ACCOUNT}deployment-controller"),
+        APPLY: (merge(_path(workload), change), ""),
+    }[operation]
+    headers = dict(request.headers)
+    if user:
+        headers["impersonate-user"] = user
+    if operation == REPORT_POD:
+        headers["impersonate-group"] = "system:nodes"
+    return request._replace(headers=headers)
+
+
+def _path(value: Json) -> str:
+    return RESOURCES[value["kind"]].path(*key_of(value))

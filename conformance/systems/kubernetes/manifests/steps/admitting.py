@@ -1,0 +1,51 @@
+"""The requests of a move, which a webhook may reject. Those that create pods are admitted one by one, in reconciling.py."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster import webhooks
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
+from kubeproof.conformance.systems.kubernetes.manifests.state import Move, PodChange, State
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+
+OF_PODS = {
+    "bind": webhooks.BIND_POD,
+    "evict": webhooks.EVICT_POD,
+    "delete": webhooks.DELETE_POD,
+    "preempt": webhooks.DELETE_POD,
+    "terminated": webhooks.DELETE_POD,  # The kubelet deletes the object of a pod that has stopped, also after an eviction.
+    "start": webhooks.REPORT_POD,
+    "ready": webhooks.REPORT_POD,
+    "complete": webhooks.REPORT_POD,
+}
+OF_REPLICA_SETS = {"create": webhooks.CREATE_SET, "scale": webhooks.UPDATE_SET, "update": webhooks.UPDATE_SET}
+
+
+def admit(world: World, state: State, moves: Iterable[Move]) -> Iterator[Move]:
+    """Yield the moves that no webhook rejects. The senders of the others retry."""
+    return (move for move in moves if not find_rejected(world, state, move))
+
+
+def find_rejected(world: World, state: State, move: Move) -> Write | None:
+    """Return the first request of a move that a webhook rejects."""
+    for operation, subject in _requests(world, move):
+        if rejection := world.gates.find_rejection(state, operation, subject):
+            ref = world.group.workloads[subject.workload if isinstance(subject, Template) else subject].ref
+            return Write("reject_request", ref, detail=f"{operation.words} of {ref} is rejected: {rejection}")
+    return None
+
+
+def _requests(world: World, move: Move) -> Iterator[tuple[webhooks.Operation, Template | int]]:
+    for change in move.changes:
+        if isinstance(change, PodChange):
+            if change.verb in OF_PODS:
+                yield OF_PODS[change.verb], world.templates.of(change.before)
+            continue
+        kind, namespace, name = change.target
+        for number, workload in enumerate(world.group.workloads):
+            if change.verb == "apply" and workload.ref == change.target:
+                yield webhooks.APPLY, number
+            elif kind == "ReplicaSet" and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
+                yield OF_REPLICA_SETS[change.verb], number

@@ -1,0 +1,83 @@
+"""Steps of pods whose readiness depends on others. A probe notices a change after any time."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import MAJORITY, NO_NEEDS
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    DEAD,
+    PHASE,
+    READY,
+    UNREADY,
+    Move,
+    PodChange,
+    State,
+    in_phase,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.steps.running import KUBELET
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+
+RUNNING = (UNREADY, READY, AVAILABLE)
+FOLLOWS = "only the leader is, and no other pod can lead while that one runs"
+
+
+def probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
+    """Return the step in which a pod with needs becomes ready, or stops being so. Any pod may win an election."""
+    if not _is_probed(world, state, node, pod):
+        return None
+    reason = _find_unmet(world, state, pod)
+    if pod & PHASE == UNREADY and not reason:
+        phase = READY if world.templates.of(pod).waits_to_be_available else AVAILABLE
+        change = PodChange("ready", node, pod, node, in_phase(pod, phase))
+    elif pod & PHASE != UNREADY and reason:
+        change = PodChange("unready", node, pod, node, in_phase(pod, UNREADY), reason)
+    else:
+        return None
+    return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
+
+
+def explain_unready(world: World, state: State, place: int, pod: int) -> str:
+    """Return what a running pod waits for, or "" if it waits for no other."""
+    if pod & PHASE != UNREADY or not _is_probed(world, state, place, pod):
+        return ""
+    return _find_unmet(world, state, pod)
+
+
+def _is_probed(world: World, state: State, place: int, pod: int) -> bool:
+    template = world.templates.of(pod)
+    return (
+        template.needs != NO_NEEDS
+        and template.final == AVAILABLE
+        and pod & PHASE in RUNNING
+        and world.hosts.phase(state, place) < DEAD
+    )
+
+
+def _find_unmet(world: World, state: State, pod: int) -> str:
+    template = world.templates.of(pod)
+    needs = template.needs
+    for service in needs.services:
+        if world.endpoints.is_down(state, service):
+            return f"it waits for a ready pod of {service}"
+    members = _find_members(world, state, template.workload)
+    quorum = needs.quorum
+    if quorum == MAJORITY:
+        objects = state.workloads[template.workload]
+        quorum = world.controllers.objects[objects[0]]["spec"]["replicas"] // 2 + 1 if objects else 0
+    if len(members) < quorum:
+        ref = world.group.workloads[template.workload].ref
+        return f"it waits for a quorum of {quorum}, and {ref} runs {counted(len(members), 'pod')}"
+    has_leader = any(each & PHASE != UNREADY and world.templates.of(each).needs.is_leader_only for each in members)
+    return FOLLOWS if needs.is_leader_only and has_leader and pod & PHASE == UNREADY else ""
+
+
+def _find_members(world: World, state: State, workload: int) -> list[int]:
+    """Return the pods of a workload that work, whether or not they are ready."""
+    members = []
+    for pod, place in world.hosts.pods(state):
+        template = world.templates.of(pod)
+        works = pod & PHASE in RUNNING and template.final == AVAILABLE and world.hosts.phase(state, place) < DEAD
+        if template.workload == workload and works:
+            members.append(pod)
+    return members

@@ -1,0 +1,80 @@
+"""The Services that can respond in a state, and the requests that webhooks reject because theirs cannot."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
+from kubeproof.conformance.systems.kubernetes.manifests.state import (
+    AVAILABLE,
+    DEAD,
+    PHASE,
+    READY,
+    UNREADY,
+    Hosts,
+    Memo,
+    State,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, Templates
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
+
+
+class Endpoints:
+    """The endpoints of the Services of a group."""
+
+    def __init__(self, group: Group, templates: Templates, hosts: Hosts) -> None:
+        self._services, self._templates, self._hosts = group.services, templates, hosts
+        self._numbers = {ref_of(each): number for number, each in enumerate(group.services)}
+        self._served = Memo(self._find_served)
+
+    def is_down(self, state: State, service: Ref | None) -> bool:
+        """Return whether no pod responds for a Service. One whose pods are not explored is taken as available."""
+        return service in self._numbers and not any(self._numbers[service] in self._served[host] for host in state.nodes)
+
+    def _find_served(self, host: int) -> set[int]:
+        phase, pods, _ = self._hosts.all[host]
+        served: set[int] = set()
+        if phase >= DEAD:
+            return served
+        for pod in pods:
+            template = self._templates.of(pod)
+            if pod & PHASE in (READY, AVAILABLE):
+                served.update(template.services)
+            elif pod & PHASE == UNREADY and template.final == AVAILABLE:  # It works, and only waits for others.
+                served.update(
+                    [each for each in template.services if self._services[each]["spec"].get("publishNotReadyAddresses")]
+                )
+        return served
+
+
+class Gates:
+    """The webhooks of a group.
+
+    An installation that another event follows is not held up by them: installers register webhooks last, and one that
+    intercepts its own pods would otherwise leave no cluster to disrupt.
+    """
+
+    def __init__(self, inventory: Inventory, group: Group, endpoints: Endpoints, *, is_only_installed: bool) -> None:
+        self._inventory, self._group, self._endpoints = inventory, group, endpoints
+        self._is_registered = is_only_installed or inventory.is_dump
+        self._intercepted = Memo(self._find_intercepted)
+
+    def find_rejection(self, state: State, operation: Operation, subject: Template | int) -> str:
+        """Return why a request for a pod of a template, or for the workload with a number, is rejected, or ""."""
+        if not (state.is_installed or self._is_registered):
+            return ""
+        for webhook, operations in self._group.webhooks.items():
+            if operation not in operations or not self._endpoints.is_down(state, webhook.service):
+                continue
+            if operation in self._intercepted[webhook, subject]:
+                return f"the webhook {webhook.name} of {webhook.configuration} waits for a ready pod of {webhook.service}"
+        return ""
+
+    def _find_intercepted(self, key: tuple[Webhook, Template | int]) -> set[Operation]:
+        webhook, subject = key
+        if isinstance(subject, Template):
+            workload, pod = self._group.workloads[subject.workload], subject.body
+        else:
+            workload = self._group.workloads[subject]
+            pod = dict(self._inventory.samples[workload][-1].object)
+        return self._inventory.webhooks.find_intercepted(webhook, workload, pod)
