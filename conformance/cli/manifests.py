@@ -45,6 +45,12 @@ COUNT = click.IntRange(min=1)
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every converged state. Repeatable.")
 @click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
 @click.option(
+    "--forbid",
+    multiple=True,
+    metavar="HAZARD",
+    help="Count no_readiness_probe, no_pre_stop or job_behind_service as a violation, not as a note. Repeatable.",
+)
+@click.option(
     "--scores",
     type=click.Choice(["even", "any"]),
     default="even",

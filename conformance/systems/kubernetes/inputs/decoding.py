@@ -62,6 +62,7 @@ class Decoder:
     hooks: list[Manifest] = field(default_factory=list)
     unread: dict[Ref, Manifest] = field(default_factory=dict)
     """The objects that decide nothing by themselves, such as ConfigMaps and Secrets. Each is taken to have a namespace."""
+    chart_namespace: str | None = None
     remarks: dict[str, str] = field(default_factory=dict)
     """What was not read as it is written. The key tells remarks of the same sort, of which the first is enough."""
 
@@ -76,18 +77,23 @@ class Decoder:
                 wanted.append((kind, manifest))
             elif versions.is_custom(manifest) or versions.group_of(manifest) == NOT_RUN:
                 self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
-        of_chart = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced])
+        self.chart_namespace = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced])
         decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
         for manifest in manifests:
             if id(manifest) not in decisive and _metadata(manifest, "name"):
-                own = _metadata(manifest, "namespace") or namespace or (manifest.origin.source and of_chart) or "default"
+                own = _metadata(manifest, "namespace") or namespace or self.namespace_for(manifest)
                 self.unread[Ref(manifest.value["kind"], str(own), str(_metadata(manifest, "name")))] = manifest
         return [
-            self._decoded(kind, manifest, namespace or (manifest.origin.source and of_chart) or "default", number)
+            self.decode(kind, manifest, namespace or self.namespace_for(manifest), number)
             for number, (kind, manifest) in enumerate(wanted)
         ]
 
-    def _decoded(self, kind: Kind, manifest: Manifest, namespace: str, number: int) -> Found:
+    def namespace_for(self, manifest: Manifest) -> str:
+        """Return the namespace that an object gets if neither it nor the user names one."""
+        return (manifest.origin.source and self.chart_namespace) or "default"
+
+    def decode(self, kind: Kind, manifest: Manifest, namespace: str, number: int) -> Found:
+        """Decode one object. `number` completes a generated name. Raises InvalidInput."""
         if removed := versions.SAME_MEANING.get((version := manifest.value["apiVersion"], kind.name)):
             remark = f"{manifest} is read as {kind.api_version}: since Kubernetes {removed} a cluster rejects {version}"
             self.remarks.setdefault(f"{version} {kind.name}", f"{manifest.origin}: {remark}")

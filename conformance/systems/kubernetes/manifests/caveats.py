@@ -63,6 +63,9 @@ def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[st
         "Controllers observe current statuses, and finish each reconcile, except in a failover.": True,
         "A pod of the dump that is not ready stays so; its replacement becomes ready.": inventory.is_dump,
         "Pods of Jobs complete before an event starts.": "Job" in kinds,
+        "A CronJob or hook that a budget selects has run before, and starts one more pod during a drain.": any(
+            each.is_recurring for each in inventory.workloads
+        ),
         "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": names
         & {"drain", "upgrade"},
         "A failed node never returns, and no administrator force-deletes its Node or its pods.": names
@@ -98,8 +101,9 @@ def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
         Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run")
         for kind, count in foreign.items()
     ]
+    explored = {each.ref for each in inventory.workloads}
     for kind, consequence in NOT_RUN.items():
-        if found := inventory.of_kind(kind):
+        if found := [each for each in inventory.of_kind(kind) if ref_of(each) not in explored]:
             subject = ref_of(found[0]) if len(found) == 1 else None
             notes.append(Note(subject, f"{subject or counted(len(found), kind)}: {consequence}"))
     if load := sum(each.is_load for each in inventory.workloads):

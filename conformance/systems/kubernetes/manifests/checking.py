@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE,
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX, Inputs, NoWorkload, OnlyPolicies, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor
 
@@ -44,7 +45,10 @@ def results_of(
     # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
     for event in settings.events:
         parse_event(event)
-    names = [*PROPERTIES]
+    for hazard in settings.forbid:
+        if hazard not in HAZARDS:
+            raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
+    names = [*PROPERTIES, *HAZARDS]
     for each in invariants:
         if each.name in names:
             raise each.invalid("expected another name: a property has this one already")
@@ -138,6 +142,7 @@ def _check_application(
         scores=settings.scores,
         seed=settings.seed,
         change=inputs.change,
+        forbidden=tuple(dict.fromkeys(settings.forbid)),
     )
     events = [*dict.fromkeys(settings.events or ["rollout"] * bool(old))]
     try:

@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.narration import Narration
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import RESTLESS, Finding, Path, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, State
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS, find_counterexamples
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
@@ -62,6 +63,9 @@ def walk(
     Raises Diverged, InvalidInput and LimitReached.
     """
     cluster, members = Cluster(problem), {Ref(*each) for each in group}
+    if name in HAZARDS and not keys:
+        hazards = find_counterexamples(cluster.inventory, event, name)
+        return next((each for each in hazards if each.violation.subject == subject), None)
     workloads = [each for each in cluster.inventory.workloads if each.ref in members]
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")

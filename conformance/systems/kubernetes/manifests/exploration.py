@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.search.examination import GLANCE, Examination, examine
 from kubeproof.conformance.systems.kubernetes.manifests.starts import Start, find_starts
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import add_forbidden, note_hazards
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -127,9 +128,12 @@ class _Campaign:
         for event, reason in self._impossible.items():
             outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.outcome(event)
             marked = [replace(each, is_at_minimum=self._start.is_at_minimum) for each in outcome.counterexamples]
-            outcomes.append(replace(outcome, counterexamples=tuple(marked)))
+            outcome = replace(outcome, counterexamples=tuple(marked))
+            outcomes.append(outcome if reason else add_forbidden(cluster.inventory, outcome))
         assumed = *assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
-        return Exploration(tuple(outcomes), assumed, not_modelled(cluster.inventory), self.plan.groups())
+        return Exploration(
+            tuple(outcomes), assumed, not_modelled(cluster.inventory), self.plan.groups(), note_hazards(cluster.inventory)
+        )
 
 
 def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Exploration:
@@ -140,6 +144,7 @@ def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Expl
         tuple(dict.fromkeys([text for each in explorations for text in each.assumptions])),
         tuple(dict.fromkeys([note for each in explorations for note in each.not_modelled])),
         tuple(dict.fromkeys([group for each in explorations for group in each.groups])),
+        tuple(dict.fromkeys([note for each in explorations for note in each.notes])),
     )
 
 

@@ -15,7 +15,7 @@ Verb = Literal[
     "apply",  # a workload gets another template or specification; `detail` says which
     "create",  # a pod, ReplicaSet, ControllerRevision or claim
     "reject_create",  # admission rejects a pod of the workload `target`; `detail` is the API server's message
-    "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is the whole sentence
+    "reject_request",  # a webhook rejects another request for the workload `target`; `detail` is REQUEST: REASON
     "scale",  # `before` and `after` are the replicas
     "update",  # any other write to a workload, a ReplicaSet or the status of a budget; `detail` says what
     "delete",
@@ -162,3 +162,5 @@ class Exploration:
     assumptions: tuple[str, ...] = ()
     not_modelled: tuple[Note, ...] = ()
     groups: tuple[tuple[Ref, ...], ...] = ()
+    notes: tuple[Note, ...] = ()
+    """Those that are about the manifests, whatever the event."""

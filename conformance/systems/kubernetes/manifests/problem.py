@@ -54,3 +54,5 @@ class Problem:
     seed: int = 0
     """Decides the random walks that follow an unfinished search."""
     change: Change = Change()
+    forbidden: tuple[str, ...] = ()
+    """The hazards of traffic.py that are violations, and not notes."""

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import revive_finished_jobs, take_selected_hooks
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, completed, invented
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated
@@ -88,7 +89,9 @@ def read_inputs(
     decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict)
     old_decoder = Decoder(decoder.resources, is_strict=False)
     old = _version(old_decoder.decoded(read_manifests(deployed, limits), namespace))
-    new = _version(merge_workloads(old, decoder.decoded(read_manifests(paths, limits), namespace)), filter(keeps_replicas, old))
+    given = decoder.decoded(read_manifests(paths, limits), namespace)
+    given += take_selected_hooks(decoder, given, namespace)
+    new = _version(merge_workloads(old, given), filter(keeps_replicas, old))
     if not any(template_of(each.value) for each in new):
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
         if any(each.kind.name in ABOUT_PODS for each in new):
@@ -145,6 +148,7 @@ def _version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Fou
         if earlier.value != each.value and not (earlier.is_saved and each.is_saved):
             hint = ": to change a cluster, give its dump with --from" * (earlier.is_saved or each.is_saved)
             raise admission.invalid(each, f"expected this object once, but {earlier.origin} has another version of it{hint}")
+    found |= {each.ref: each for each in revive_finished_jobs([*found.values()])}
     running = [completed(each) if each.kind.name == "Node" else each for each in found.values() if not dumps.is_finished(each)]
     running = [*scaled(running, replicas_of(before))]
     return [*running, *dumps.missing_replica_sets(running)]

@@ -23,6 +23,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     node_size: str | None = None
     namespace: Text | None = None
     single_replicas: bool = False
+    forbid: list[str] = []
     scores: Literal["even", "any"] = "even"
     seed: int = 0
     ignore_unknown_fields: bool = False

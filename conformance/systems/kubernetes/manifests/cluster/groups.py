@@ -148,7 +148,7 @@ class Relations:
     def _by_services(self) -> Iterator[list[Workload]]:
         """The default spreading of a pod without a ReplicaSet or StatefulSet counts all pods of its Services."""
         for _, selected in self._services:
-            if any(each.ref.kind in ("Job", "Pod") for each in selected):
+            if any(each.ref.kind in ("Job", "CronJob", "Pod") for each in selected):
                 yield selected
 
     def _by_selectors(self) -> Iterator[list[Workload]]:

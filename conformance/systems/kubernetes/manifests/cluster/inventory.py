@@ -9,7 +9,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.jobs import derive_job, is_recurring
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_reroutings
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Webhooks
@@ -22,7 +24,6 @@ from kubeproof.impl.controllers.rollout import HASH
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
-JOB_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
 PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
 """What no longer counts if the new version lacks it."""
 STAYING = (
@@ -96,7 +97,11 @@ class Inventory:
         change = self.problem.change
         resets = dict(change.resets)
         for ref, value in given.items():
-            if ref in owners:
+            if is_recurring(value, self.budgets):
+                if ref not in removed and (job := derive_job(value, self.budgets)):
+                    job = self._defaulted(job, None)
+                    yield Workload(ref, job, job, is_recurring=True)
+            elif ref in owners:
                 installed = self._defaulted(old[ref], limits.get(ref)) if ref in old else None
                 updated = None if ref in removed else installed
                 if new is not old and ref in new and (ref.kind != "Job" or installed is None):
@@ -196,6 +201,6 @@ def _without_generated_selector(value: Json) -> Json:
         return value
     template = value["spec"]["template"]
     metadata = template.get("metadata") or {}
-    labels = {name: text for name, text in (metadata.get("labels") or {}).items() if name not in JOB_LABELS}
+    labels = {name: text for name, text in (metadata.get("labels") or {}).items() if name not in UID_LABELS}
     spec = {name: each for name, each in value["spec"].items() if name != "selector"}
     return value | {"spec": spec | {"template": template | {"metadata": metadata | {"labels": labels}}}}

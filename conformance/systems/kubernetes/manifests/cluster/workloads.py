@@ -37,6 +37,8 @@ class Workload:
     """Whether the first rollout overrides the replicas that its autoscaler has chosen."""
     reset: int | None = None
     """The replicas that the first rollout sets outside the limits of its autoscaler, until that corrects them."""
+    is_recurring: bool = False
+    """Whether it is a CronJob or a hook. Its objects are then the Job of one run."""
 
     def in_version(self, version: Version) -> Json | None:
         """The object that a version has."""

@@ -141,7 +141,8 @@ def _happening(write: Write) -> str:
         case "reject_create":
             return f"a new pod of {_short(write.target)} is rejected: {write.detail}"
         case "reject_request":
-            return write.detail
+            request, _, reason = write.detail.partition(": ")
+            return f"{request} of {_short(write.target)} is rejected: {reason}"
         case "unready":
             return f"{_short(write.target)} is no longer ready: {write.detail}"
         case "provision":

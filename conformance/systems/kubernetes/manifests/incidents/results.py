@@ -54,7 +54,7 @@ def check_manifests(
     chart = inputs.application.chart if inputs.application else None
     basis = {
         "chart": {"folder": chart.folder, "values": [*chart.values]} if chart else None,
-        "notes": _remarks(dict.fromkeys(note for each in outcomes for note in each.notes)),
+        "notes": _remarks(dict.fromkeys(note for each in (*outcomes, exploration) for note in each.notes)),
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }

@@ -21,9 +21,12 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 from kubeproof.conformance.workers.executor import Executor
 
@@ -75,7 +78,7 @@ class Adviser:
 
         def extend(chosen: tuple[Remedy, ...], cause: Counterexample) -> None:
             objects = self._with(_changes(chosen))
-            for remedy in (*dependency_remedies(cause, objects), *remedies(cause, objects)):
+            for remedy in _remedies(cause, objects):
                 longer = (*chosen, remedy)
                 if (key := _key(_changes(longer))) not in tried:
                     tried.add(key)
@@ -174,6 +177,15 @@ class Adviser:
                 comment, body = f"merge into {where}", _merge_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.
             yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
+
+
+def _remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+    if counterexample.violation.property in HAZARDS:
+        yield from traffic_remedies(counterexample, objects)
+        return
+    yield from job_remedies(counterexample, objects)
+    yield from dependency_remedies(counterexample, objects)
+    yield from remedies(counterexample, objects)
 
 
 def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ...]:

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AWAITED,
+    COMPLETED,
     DEAD,
     GONE,
     NOMINATED,
@@ -113,10 +114,23 @@ class Narration:
                 and (rejection := world.budgets.eviction(pod, world.budgets.statuses(state))[0])
             ):
                 budgets = tuple([ref_of(world.group.budgets[each]) for each in world.templates.of(pod).budgets])
+                rejection = self._explain_uncounted(pod) or rejection
                 yield Write("reject_eviction", self._ref(name, pod), world.topology.names[place], rejection, budgets=budgets)
         for reconcile in reconciling.reconciles(state, world.hosts.pods(state)):
             if rejection := reconciling.rejection(state, reconcile):
                 yield Write("reject_create", world.group.workloads[reconcile.workload].ref, detail=rejection)
+
+    def _explain_uncounted(self, pod: int) -> str:
+        """Why the only budget of a pod has no status, if a Job is the cause. The API server's message does not tell."""
+        world, budgets = self._world, self._world.templates.of(pod).budgets
+        if len(budgets) != 1 or world.budgets.statuses(self.state)[budgets[0]].observed_generation:
+            return ""
+        for name, other, _ in self._pods:
+            template = world.templates.of(other)
+            if template.final == COMPLETED and budgets[0] in template.budgets:
+                budget, owner = ref_of(world.group.budgets[budgets[0]]), world.group.workloads[template.workload].ref
+                return f"{budget} also selects the pod {name} of {owner}, and allows no eviction as a Job has no scale"
+        return ""
 
     def _node_phase(self, node: int) -> NodePhase:
         phase = NODE_PHASES[self._world.hosts.phase(self.state, node)]

@@ -33,7 +33,7 @@ def find_rejected(world: World, state: State, move: Move) -> Write | None:
     for operation, subject in _requests(world, move):
         if rejection := world.gates.find_rejection(state, operation, subject):
             ref = world.group.workloads[subject.workload if isinstance(subject, Template) else subject].ref
-            return Write("reject_request", ref, detail=f"{operation.words} of {ref} is rejected: {rejection}")
+            return Write("reject_request", ref, detail=f"{operation.words}: {rejection}")
     return None
 
 

@@ -5,14 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import CREATE_POD
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED, Stage, Version
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Write
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
+    COMPLETED,
     CORDONED,
     DEAD,
     DRAINING,
+    GONE,
+    NOWHERE,
+    PENDING,
     PHASE,
     READY,
     STARTING,
@@ -27,7 +32,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     State,
     in_phase,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import creation
 from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Budgets
+from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import Creation
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -43,6 +50,10 @@ def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
         for old, new in pairwise(versions):
             agenda += [Due("apply", number, new)] * workload.is_changed(old, new)
         agenda += [Due("scale_up", number)] * bool(workload.limits and "scale" in stage.events)
+        # A budget counts the pod of another run only for evictions. A hook runs with each new version.
+        is_due = workload.is_recurring and (workload.ref.kind == "CronJob" or stage.versions)
+        if is_due and {"drain", "upgrade"} & {*stage.events}:
+            agenda.append(Due("run", number))
     return *agenda, *[Due(each) for each in stage.events if each in (*FAULTS, "failover")]
 
 
@@ -59,6 +70,8 @@ def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Mo
             yield from _scaled(world, rest, due)
         elif due.event == "correct":
             yield _correct_replicas(world, rest, due.workload)
+        elif due.event == "run":
+            yield from _run_again(world, rest, due.workload)
         elif due.event == "drain":
             yield from _cordoned(world, rest, nodes, DRAINING)
         elif due.event == "upgrade" and UPGRADING not in _phases(world, state):
@@ -154,6 +167,17 @@ def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
         yield Move("autoscaler", writes, after)
         if goes_up and least < most:
             yield Move("autoscaler", writes, after._replace(agenda=(*after.agenda, due._replace(event="scale_down"))))
+
+
+def _run_again(world: World, state: State, workload: int) -> Iterator[Move]:
+    """One more pod of a CronJob or a hook. It takes the place of a completed one, which no budget counts any differently."""
+    for pod in state.waiting:
+        template = world.templates.of(pod)
+        if template.workload == workload and pod & PHASE == COMPLETED:
+            if not world.gates.find_rejection(state, CREATE_POD, template):
+                changes = PodChange(None, NOWHERE, pod, NOWHERE, GONE), creation(world, Creation(in_phase(pod, PENDING)))
+                yield Move("job-controller", changes, world.hosts.changed(state, changes))
+            return
 
 
 def _cordoned(world: World, state: State, nodes: Sequence[int], phase: int) -> Iterator[Move]:

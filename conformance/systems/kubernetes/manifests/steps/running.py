@@ -30,8 +30,10 @@ KUBELET = "kubelet"
 def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misplaced: bool = False) -> Move | None:
     """The next step of a pod that is bound, if it has one. A scheduler with a stale view may have misplaced it."""
     phase = pod & PHASE
-    if phase in (UNREADY, AVAILABLE) or world.hosts.all[state.nodes[node]].phase >= DEAD:
+    if phase == UNREADY or world.hosts.all[state.nodes[node]].phase >= DEAD:
         return None
+    if phase == AVAILABLE:
+        return _complete(world, state, node, pod) if world.templates.of(pod).final == COMPLETED else None
     if phase >= TERMINATING:
         return _move(world, state, "terminated", node, pod, GONE)
     if phase == READY:
@@ -43,9 +45,9 @@ def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misp
         return None
     if world.templates.get_obstacles(state, pod).start:
         return None
-    if template.final == COMPLETED:
-        change = PodChange("complete", node, pod, NOWHERE, in_phase(pod & ~AWAITED, COMPLETED))
-        return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
+    # Only CronJobs and hooks run during an event, when it matters that their pods are ready for a while.
+    if template.final == COMPLETED and not (state.is_installed and world.group.workloads[template.workload].is_recurring):
+        return _complete(world, state, node, pod)
     if template.final == UNREADY or template.needs != NO_NEEDS:
         return _move(world, state, "start", node, pod, in_phase(pod, UNREADY))
     return _move(world, state, "ready", node, pod, in_phase(pod, READY if template.waits_to_be_available else AVAILABLE))
@@ -76,6 +78,11 @@ def _rejection(world: World, state: State, node: int, pod: int) -> str:
     if found is None:
         world.crowding.on_named_node(info, node_info)
     return found.message if found else ""
+
+
+def _complete(world: World, state: State, node: int, pod: int) -> Move:
+    change = PodChange("complete", node, pod, NOWHERE, in_phase(pod & ~AWAITED, COMPLETED))
+    return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
 
 
 def _move(world: World, state: State, verb: Verb, node: int, before: int, after: int, detail: str = "") -> Move:

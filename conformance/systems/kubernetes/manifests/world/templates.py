@@ -171,8 +171,10 @@ class Templates:
         info = PodInfo(pod | {"metadata": pod["metadata"] | {"name": "any"}})
         kind = group.workloads[workload].ref.kind
         claims = tuple([storage.number(info.namespace, name) for name in claim_names(info)])
-        services = [(each, {"matchLabels": each["spec"]["selector"]}) for each in group.services]
-        former = [(each, self._inventory.old_selectors.get(ref_of(each))) for each in group.services]
+        # The pod of a CronJob or a hook serves nothing, and must not hide an outage.
+        served = () if group.workloads[workload].is_recurring else group.services
+        services = [(each, {"matchLabels": each["spec"]["selector"]}) for each in served]
+        former = [(each, self._inventory.old_selectors.get(ref_of(each))) for each in served]
         volumes = [each for each in pod["spec"].get("volumes") or () if "ephemeral" not in each]
         spec = {name: each for name, each in pod["spec"].items() if name not in LEFT_OUT} | {"volumes": volumes}
         return Template(
@@ -184,7 +186,7 @@ class Templates:
             revision=self._sources[source][1] if source else 0,
             name=body["metadata"].get("name", ""),
             node_name=info.node_name,
-            final=COMPLETED if kind == "Job" else _final_phase(info),
+            final=COMPLETED if kind in ("Job", "CronJob") else _final_phase(info),
             waits_to_be_available=bool(owner and owner["spec"].get("minReadySeconds")),
             is_daemon=kind == "DaemonSet",
             claims=claims,

@@ -180,7 +180,7 @@ class Traits:
         shared = {storage.number(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
         for number in self._claims:
             claim = storage.claims[number]
-            if claim.is_immediate or storage.free_volumes(claim):
+            if claim.is_immediate or claim.reach == "two zones" or storage.free_volumes(claim):
                 return False
             if number in shared and (claim.is_attached or claim.reach != "anywhere"):
                 return False

@@ -42,6 +42,17 @@ def webhook(name: str, operation: str = "CREATE", resource: str = "pods", **fiel
     return head | {"metadata": {"name": name}, "webhooks": [own | fields]}
 
 
+def job(app: str, **spec: Any) -> Json:
+    """A Job whose pods have the label of a workload."""
+    pod = {"restartPolicy": "Never", "containers": [{"name": "main", "image": "example"}]}
+    return b.namespaced("Job", "task", template={"metadata": {"labels": {"app": app}}, "spec": pod}, **spec)
+
+
+def cron_job(app: str, of_job: Json | None = None, **spec: Any) -> Json:
+    template = {"spec": job(app, **of_job or {})["spec"]}
+    return b.namespaced("CronJob", "task", schedule="0 * * * *", jobTemplate=template, **spec) | {"apiVersion": "batch/v1"}
+
+
 def ready_when(text: str, workload: Json) -> Json:
     return workload | {"metadata": workload["metadata"] | {"annotations": {"kubeproof.io/ready-when": text}}}
 

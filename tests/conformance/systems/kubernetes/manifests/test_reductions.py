@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.systems.kubernetes.manifests import mechanisms as m
 from tests.sampling import sample
 
 NONE = Reductions(*[False] * len(ALL))
@@ -43,6 +44,31 @@ def findings(problem: Problem, event: str, reductions: Reductions) -> object:
     (outcome,) = explore(problem, [event], reductions=reductions, effort=100_000).outcomes
     failures = {(each.violation.property, each.violation.subject) for each in outcome.counterexamples}
     return None if "unknown" in outcome.properties.values() else (outcome.properties, failures)
+
+
+def random_dependent_problem(random: Random) -> Problem:
+    """Return a workload `a` that depends on itself or on `b`, or shares its budget with a CronJob."""
+    first, *rest = random_workload(random, "a", random.choice([1, 2]))
+    provider = random.choice("ab")
+    rest += random_workload(random, "b", 1) if provider == "b" else []
+    requests = [("CREATE", "pods"), ("DELETE", "pods"), ("CREATE", "pods/eviction"), ("*", "*/*")]
+    added = random.choice(
+        [
+            [first, m.webhook(provider, *random.choice(requests))],
+            [m.ready_when(random.choice(["leader", "quorum 2", f"service {provider}"]), first)],
+            [first, m.cron_job("a", successfulJobsHistoryLimit=random.choice([0, 1]))],
+        ]
+    )
+    return Problem((*b.nodes(2, 2), b.priority_class("high", 9), *added, *rest))
+
+
+@pytest.mark.parametrize("seed", sample(range(60), range(4)))
+def test_reductions_change_no_finding_about_dependencies(seed: int) -> None:
+    random, expected = Random(seed), None
+    while expected is None:
+        problem, event = random_dependent_problem(random), random.choice(EVENTS)
+        expected = findings(problem, event, NONE)
+    assert findings(problem, event, ALL) == expected
 
 
 @pytest.mark.parametrize("seed", sample(range(150), range(12)))

@@ -1,0 +1,115 @@
+"""Jobs that an input only implies: hooks of Helm and Argo CD, and the Jobs whose finished pods a dump has.
+
+Their pods matter if a budget or a Service selects them, which charts cause by giving all pods the same labels.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, HOOK_DELETION, LASTING_HOOKS, Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of, is_finished
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.apiserver.strategy import Object
+
+ARGO_HOOK, ARGO_DELETION = "argocd.argoproj.io/hook", "argocd.argoproj.io/hook-delete-policy"
+ARGO_PHASES = {"PreSync", "Sync", "PostSync"}
+NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
+UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
+FITS_ANYWHERE = {
+    "restartPolicy": "Never",
+    "containers": [{"name": "main", "image": "finished"}],
+    "tolerations": [{"operator": "Exists", "effect": "NoSchedule"}],
+}
+
+
+class Hook(NamedTuple):
+    """What the annotations of a Job say about it."""
+
+    runs: bool
+    """Whether it is part of an installation or an upgrade that succeeds."""
+    is_deleted: bool
+    """Whether it is deleted once it has succeeded. By default it stays until its next run."""
+
+
+def find_hook(job: Object) -> Hook | None:
+    """Return what kind of hook a Job is, or None if it is none."""
+    annotations = job["metadata"].get("annotations") or {}
+    words = {name: {*re.split(r"[\s,]+", str(text))} for name, text in annotations.items() if "/hook" in name}
+    if ARGO_HOOK in words:
+        return Hook(bool(words[ARGO_HOOK] & ARGO_PHASES), "HookSucceeded" in words.get(ARGO_DELETION, ()))
+    if HOOK in words:
+        return Hook(bool(words[HOOK] & LASTING_HOOKS), "hook-succeeded" in words.get(HOOK_DELETION, ()))
+    return None
+
+
+def find_selecting(objects: Iterable[Object], namespace: str, labels: Mapping[str, str]) -> list[Object]:
+    """Return the budgets and Services among some objects that select a pod."""
+    selecting = []
+    for each in objects:
+        if each["kind"] not in ("PodDisruptionBudget", "Service") or each["metadata"]["namespace"] != namespace:
+            continue
+        selector = each["spec"].get("selector")
+        if each["kind"] == "Service":
+            selector = {"matchLabels": selector} if selector else None
+        if selector_of(selector).matches(labels):
+            selecting.append(each)
+    return selecting
+
+
+def labels_of_pods(name: str, template: Object) -> dict[str, str]:
+    """Return the labels that the pods of a Job get, apart from its uid."""
+    return dict.fromkeys(NAME_LABELS, name) | ((template.get("metadata") or {}).get("labels") or {})
+
+
+def take_selected_hooks(decoder: Decoder, objects: Sequence[Found], namespace: str | None) -> list[Found]:
+    """Take the hooks of Helm whose pods are selected out of those that a decoder has omitted."""
+    values = [each.value for each in objects if each.kind.name in ("PodDisruptionBudget", "Service")]
+    taken = []
+    for number, manifest in enumerate([*decoder.hooks], len(objects)):
+        hook = find_hook(manifest.value)
+        if (
+            not values
+            or (manifest.value["apiVersion"], manifest.value["kind"]) != ("batch/v1", "Job")
+            or not (hook and hook.runs)
+        ):
+            continue
+        try:
+            job = Decoder(is_strict=False).decode(
+                BY_RESOURCE["jobs"], manifest, namespace or decoder.namespace_for(manifest), number
+            )
+        except InvalidInput:  # It stays among the omitted hooks, which the output names.
+            continue
+        labels = labels_of_pods(job.ref.name, job.value.get("spec", {}).get("template", {}))
+        if find_selecting(values, job.ref.namespace, labels):
+            decoder.hooks.remove(manifest)
+            taken.append(job)
+    return taken
+
+
+def revive_finished_jobs(objects: Sequence[Found]) -> Iterator[Found]:
+    """Yield a Job for the first finished pod of a dump that each budget selects. It leaves such a pod, and needs no capacity."""
+    budgets = [each.value for each in objects if each.kind.name == "PodDisruptionBudget"]
+    given = {each.ref: each for each in objects}
+    active = {controller_of(each.value) for each in objects if each.kind.name == "Pod" and not is_finished(each)}
+    for pod in filter(is_finished, objects):
+        owner, labels = controller_of(pod.value), pod.value["metadata"].get("labels", {})
+        if owner is None or owner.kind != "Job" or owner in active:
+            continue
+        selecting = find_selecting(budgets, owner.namespace, labels)
+        job = given.get(owner)
+        if not selecting or (job and "ttlSecondsAfterFinished" in job.value["spec"]):
+            continue
+        budgets = [each for each in budgets if each not in selecting]
+        labels = {key: text for key, text in labels.items() if key not in (*NAME_LABELS, *UID_LABELS)}
+        value = {
+            "apiVersion": "batch/v1",
+            "kind": "Job",
+            "metadata": {"name": f"{owner.name[:54]}-finished", "namespace": owner.namespace},
+            "spec": {"template": {"metadata": {"labels": labels}, "spec": FITS_ANYWHERE}},
+        }
+        yield Found(BY_RESOURCE["jobs"], value, (job or pod).origin, is_saved=True)

@@ -1,0 +1,31 @@
+"""The remedy for a budget that also selects the pods of a Job, a CronJob or a hook."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import NAME_LABELS, find_selecting, labels_of_pods
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.impl.apiserver.patches.merge import merged
+
+
+def job_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+    """Yield a narrower selector for each budget that has blocked an eviction, or has let one pass, because of a Job."""
+    blocking = {each for write in counterexample.blocked for each in write.budgets}
+    has_evicted = any(write.verb == "evict" for step in counterexample.steps for write in step.writes)
+    is_outage = has_evicted and counterexample.violation.property in ("available", "budget_kept")
+    for ref in counterexample.group:
+        if ref.kind not in ("Job", "CronJob") or ref not in objects:
+            continue
+        labels = labels_of_pods(ref.name, template_of(objects[ref]) or {})
+        for value in find_selecting(objects.values(), ref.namespace, labels):
+            budget = ref_of(value)
+            if budget.kind == "PodDisruptionBudget" and (is_outage or budget in blocking):
+                others = value["spec"]["selector"].get("matchExpressions") or ()
+                expressions = [*others, {"key": NAME_LABELS[-1], "operator": "DoesNotExist"}]
+                narrower = merged(value, {"spec": {"selector": {"matchExpressions": expressions}}})
+                yield Remedy(f"let {named(budget)} select no pods of Jobs", {budget: narrower})

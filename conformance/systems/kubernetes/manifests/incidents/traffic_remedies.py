@@ -1,0 +1,78 @@
+"""Remedies for the hazards of traffic.py."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import DECLARING
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import JOB_BEHIND_SERVICE, NO_PROBE, find_serving, hazards_of
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.impl.apiserver.patches.merge import merged
+
+SLEEP_S = 5
+"""The time that proxies usually need to remove an endpoint. It counts against the pod's grace period."""
+
+
+def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
+    """Yield changes that remove a hazard for the first Service that has it."""
+    hazard, ref = counterexample.violation.property, counterexample.violation.workloads[0]
+    template = template_of(objects[ref]) or {}
+    services = [each for each in objects.values() if each["kind"] == "Service"]
+    for service in find_selecting(services, ref.namespace, _labels(objects[ref])):
+        if hazard not in hazards_of(ref.kind, template["spec"], service):
+            continue
+        if hazard == JOB_BEHIND_SERVICE:
+            yield from _separate(objects, ref, service)
+        else:
+            yield from _add_handler(objects[ref], hazard, find_serving(template["spec"], service))
+        return
+
+
+def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | None]) -> Iterator[Remedy]:
+    ref, pod = ref_of(workload), workload["spec"]["template"]["spec"]
+    name, port = next(iter(ports.items()))
+    change: Json
+    if hazard == NO_PROBE:
+        if port is None:  # The kubelet cannot probe UDP or SCTP.
+            return
+        what = f"give the container {name} of {named(ref)} a readiness probe on its port {port}"
+        change = {"readinessProbe": {"tcpSocket": {"port": port}}}
+    else:
+        seconds = max(1, min(SLEEP_S, pod.get("terminationGracePeriodSeconds", SLEEP_S)))
+        what = f"give the container {name} of {named(ref)} a preStop hook that sleeps for {seconds} s"
+        change = {"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}}
+    field = "containers" if any(each["name"] == name for each in pod["containers"]) else "initContainers"
+    containers = [merged(each, change) if each["name"] == name else each for each in pod[field]]
+    yield Remedy(what, {ref: merged(workload, {"spec": {"template": {"spec": {field: containers}}}})})
+
+
+def _separate(objects: Mapping[Ref, Json], job: Ref, service: Json) -> Iterator[Remedy]:
+    """Yield a label that only the serving pods have for the selector, or else another label for the pods of the Job."""
+    ref, own = ref_of(service), _labels(objects[job])
+    serving = [
+        _labels(value)
+        for each, value in objects.items()
+        if each.kind in DECLARING and find_selecting([service], each.namespace, _labels(value))
+    ]
+    for key, text in serving[0].items() if serving else ():
+        if own.get(key) != text and all(each.get(key) == text for each in serving):
+            yield Remedy(
+                f"add {key}: {text} to the selector of {named(ref)}", {ref: merged(service, {"spec": {"selector": {key: text}}})}
+            )
+            return
+    key, text = next(iter(service["spec"]["selector"].items()))
+    label = f"{text[:59]}-job".lstrip("-")
+    change: Json = {"spec": {"template": {"metadata": {"labels": {key: label}}}}}
+    if job.kind == "CronJob":
+        change = {"spec": {"jobTemplate": change}}
+    yield Remedy(f"label the pods of {named(job)} with {key}: {label}", {job: merged(objects[job], change)})
+
+
+def _labels(workload: Json) -> Json:
+    labels: Json = ((template_of(workload) or {}).get("metadata") or {}).get("labels") or {}
+    return labels

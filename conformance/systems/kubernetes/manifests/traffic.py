@@ -1,0 +1,106 @@
+"""Hazards for the requests that a Service forwards. They follow from the manifests alone, and are notes unless forbidden."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import DECLARING
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
+    Counterexample,
+    NodeView,
+    Note,
+    Outcome,
+    Placement,
+    Violation,
+)
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+
+NO_PROBE, NO_PRE_STOP, JOB_BEHIND_SERVICE = "no_readiness_probe", "no_pre_stop", "job_behind_service"
+HAZARDS = {
+    NO_PROBE: "has no readiness probe, so a new pod gets requests before it can serve them",
+    NO_PRE_STOP: "has no preStop hook, so a deleted pod may stop while it still gets requests",
+    JOB_BEHIND_SERVICE: "is selected by a Service, so its pods get requests while they run",
+}
+
+
+def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
+    """Return each hazard of each workload of the latest version, with the first Service that has it."""
+    hazards: dict[tuple[str, Ref], Ref] = {}
+    for value in inventory.problem.objects:
+        if value["kind"] not in (*DECLARING, "Job", "CronJob") or controller_of(value) or not (template := template_of(value)):
+            continue
+        labels = (template.get("metadata") or {}).get("labels") or {}
+        for service in find_selecting(inventory.services, value["metadata"]["namespace"], labels):
+            for name in hazards_of(value["kind"], template["spec"], service):
+                hazards.setdefault((name, ref_of(value)), ref_of(service))
+    return hazards
+
+
+def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
+    """Return a note for each hazard that is not forbidden."""
+    hazards = [(name, ref) for name, ref in find_hazards(inventory) if name not in inventory.problem.forbidden]
+    return tuple([Note(ref, f"{ref} {HAZARDS[name]} (--forbid {name})") for name, ref in hazards])
+
+
+def add_forbidden(inventory: Inventory, outcome: Outcome) -> Outcome:
+    """Return the outcome of an event with a verdict for each forbidden hazard."""
+    forbidden = inventory.problem.forbidden
+    if not forbidden:
+        return outcome
+    found = [each for name in forbidden for each in find_counterexamples(inventory, outcome.event, name)]
+    violated = {each.violation.property for each in found}
+    verdicts = {name: Verdict.VIOLATED if name in violated else Verdict.HOLDS for name in forbidden}
+    return replace(outcome, properties={**outcome.properties, **verdicts}, counterexamples=(*outcome.counterexamples, *found))
+
+
+def find_counterexamples(inventory: Inventory, event: str, hazard: str) -> Iterator[Counterexample]:
+    """Yield the violations that a hazard is. They need no step."""
+    nodes = [NodeView(each["metadata"]["name"], each["metadata"]["labels"].get(ZONE, ""), "ready") for each in inventory.nodes]
+    for (name, ref), service in find_hazards(inventory).items():
+        if name == hazard:
+            violation = Violation(name, ref, (ref,), f"{ref} {HAZARDS[name]} ({service})")
+            yield Counterexample(event, violation, (ref,), Placement(tuple(nodes), ()), ())
+
+
+def find_serving(pod: Json, service: Json) -> dict[str, int | str | None]:
+    """Return the containers to which a Service forwards, each with a TCP port. Those of a sidecar count, too.
+
+    A port need not be declared unless the Service calls it by name. Then any container may have it.
+    """
+    sidecars = [each for each in pod.get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    declared: dict[str, int | str | None] = {}
+    guessed: dict[str, int | str | None] = {}
+    for port in service["spec"].get("ports") or ():
+        target = port.get("targetPort") or port["port"]
+        probed = target if port.get("protocol", "TCP") == "TCP" else None
+        for container in (*pod["containers"], *sidecars):
+            if any(target in (each.get("name"), each["containerPort"]) for each in container.get("ports") or ()):
+                declared[container["name"]] = declared.get(container["name"]) or probed
+            elif isinstance(target, int):
+                guessed[container["name"]] = guessed.get(container["name"]) or probed
+    return declared or guessed
+
+
+def hazards_of(kind: str, pod: Json, service: Json) -> Iterator[str]:
+    """Yield the hazards of the pods of a workload behind a Service."""
+    names = find_serving(pod, service)
+    if not names:
+        return
+    if kind in ("Job", "CronJob"):
+        yield JOB_BEHIND_SERVICE
+        return
+    if service["spec"].get("publishNotReadyAddresses"):  # It is for finding peers, which expect failures.
+        return
+    serving = [each for each in (*pod["containers"], *(pod.get("initContainers") or ())) if each["name"] in names]
+    if not pod.get("readinessGates") and not any("readinessProbe" in each or "startupProbe" in each for each in serving):
+        yield NO_PROBE
+    # No proxy forwards for a headless Service.
+    if service["spec"].get("clusterIP") != "None" and not any("preStop" in (each.get("lifecycle") or ()) for each in serving):
+        yield NO_PRE_STOP
