@@ -87,7 +87,7 @@ def manifests(
       kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
-    from kubeproof.conformance.scenarios.project import expectations
+    from kubeproof.conformance.scenarios.project import expectations, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.checking import results_of
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
     from kubeproof.conformance.workers.processes import processes
@@ -98,6 +98,8 @@ def manifests(
         from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
 
         invariants, accepted = expectations(Path())
+        if project := read_project(Path()):
+            wanted.kinds = project.kinds
         invariants += invariants_in_options(always, eventually)
         executor = cluster or processes(jobs or available_processors())
         with _progress() as show:

@@ -37,6 +37,8 @@ def _guess(result: Result, named: Location, place: Mapping[str, Any]) -> Iterato
         yield from _find_object(kind, name.rpartition("/")[2], place.get("source"))
     if found := PLACE.match(result.message):
         yield Location(found[1], int(found[2] or 1))
+    if found := re.search(r"\(([^()]+?):(\d+)", result.message):  # an object that was left out
+        yield Location(found[1], int(found[2]))
     if found := re.search(r"\(from (\S+)\)$", result.message):
         yield from _find_object("", "", found[1])
     for path in [result.subject.partition(" --values ")[0], *result.subject.split()]:

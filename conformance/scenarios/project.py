@@ -13,6 +13,7 @@ import msgspec
 from kubeproof.conformance.operators.options import Configured
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     manifests: list[str | Settings] = []
     invariants: dict[str, Any] = {}
     accept: list[Accept] = []
+    kinds: list[Description] = []
     operators: list[Configured] = []
 
 
@@ -121,7 +123,10 @@ def manifests_of(project: Project, folder: Path) -> Iterator[Settings]:
     for each in project.manifests:
         settings = Settings(files=[each]) if isinstance(each, str) else each
         yield msgspec.structs.replace(
-            settings, files=[*_files(settings.files, folder)], deployed=[*_files(settings.deployed, folder)]
+            settings,
+            files=[*_files(settings.files, folder)],
+            deployed=[*_files(settings.deployed, folder)],
+            kinds=[*settings.kinds, *project.kinds],
         )
 
 

@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.inputs import versions
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of, unknown_fields
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, repeated_keys, type_of
@@ -59,6 +60,7 @@ class Decoder:
     """Whether an unknown field in a manifest is an error, as it is for `kubectl apply`. In a saved object it never is."""
     ignored: Counter[str] = field(default_factory=Counter)
     """Custom resources, webhooks and admission policies, by kind."""
+    custom: list[tuple[Ref, Manifest]] = field(default_factory=list)
     hooks: list[Manifest] = field(default_factory=list)
     unread: dict[Ref, Manifest] = field(default_factory=dict)
     """The objects that decide nothing by themselves, such as ConfigMaps and Secrets. Each is taken to have a namespace."""
@@ -70,6 +72,7 @@ class Decoder:
         """The objects that count. Those without a namespace get this one, or that of their chart. Raises InvalidInput."""
         wanted = []
         manifests = [*manifests]
+        custom = []
         for manifest in manifests:
             if _is_passing_hook(manifest):
                 self.hooks.append(manifest)
@@ -77,12 +80,18 @@ class Decoder:
                 wanted.append((kind, manifest))
             elif versions.is_custom(manifest) or versions.group_of(manifest) == NOT_RUN:
                 self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
-        self.chart_namespace = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced])
+                custom.append(manifest)
+        # Other custom objects, such as ServiceMonitors, often go to the namespace of their controller.
+        owners = [each for each in custom if has_pods(each.value)]
+        self.chart_namespace = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced] + owners)
+
+        def refer(manifest: Manifest) -> Ref:
+            own = manifest.metadata.get("namespace") or namespace or self.namespace_for(manifest)
+            return Ref(manifest.value["kind"], str(own), manifest.name)
+
         decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
-        for manifest in manifests:
-            if id(manifest) not in decisive and _metadata(manifest, "name"):
-                own = _metadata(manifest, "namespace") or namespace or self.namespace_for(manifest)
-                self.unread[Ref(manifest.value["kind"], str(own), str(_metadata(manifest, "name")))] = manifest
+        self.unread |= {refer(each): each for each in manifests if id(each) not in decisive and each.name}
+        self.custom += [(refer(each), each) for each in custom]
         return [
             self.decode(kind, manifest, namespace or self.namespace_for(manifest), number)
             for number, (kind, manifest) in enumerate(wanted)

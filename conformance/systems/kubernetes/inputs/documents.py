@@ -57,6 +57,8 @@ class Origin:
     """The value in JSON, from `first_line` on."""
     is_rendered: bool = False
     """Whether the file is what the value was rendered from. Then all its fields count as written on `first_line`."""
+    owner: str | None = None
+    """The custom object for which the value stands."""
 
     @property
     def line(self) -> int:
@@ -83,6 +85,8 @@ class Origin:
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
         """An error at the line of a field."""
         source = f" (from {self.foreign_source})" if self.foreign_source else ""
+        if self.owner:
+            problem = f"{self.owner}, read as {problem}"
         return InvalidInput(self.file, self.line_of(*keys), f"{shortened(' '.join(problem.splitlines()))}{source}")
 
     def __str__(self) -> str:

@@ -32,10 +32,15 @@ class Manifest(NamedTuple):
     origin: Origin
 
     @property
+    def metadata(self) -> Object:
+        """Its metadata, which nothing has validated yet."""
+        metadata = self.value.get("metadata")
+        return metadata if isinstance(metadata, dict) else {}
+
+    @property
     def name(self) -> str:
         """Its name, or "" if it has none."""
-        metadata = self.value.get("metadata")
-        return str(metadata.get("name") or "") if isinstance(metadata, dict) else ""
+        return str(self.metadata.get("name") or "")
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
         """An error about this object, at the line of a field."""

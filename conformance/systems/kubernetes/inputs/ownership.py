@@ -52,6 +52,10 @@ HARMLESS_KINDS = re.compile(
     r"(?:Monitor|Rules?|Probe|Scrape|ScrapeConfig|Dashboard|Datasource|Folder|Policy|Secret|Authentication|Class|Route"
     r"|Topic|User|Binding|AnalysisTemplate|AppProject|Instrumentation|AlertmanagerConfig|ImageCatalog)$"
 )
+"""Endings of kinds that are harmless unless they have a pod template: the `replicas` of a KafkaTopic are no pods."""
+CONFIGURING = ("AnalysisTemplate", "ClusterAnalysisTemplate")
+"""Their pod templates only run as a part of another object's rollout."""
+TEMPLATE_FIELDS = re.compile(r"containers|podTemplate(?:Spec)?|podSpec")
 OWNING_KINDS = re.compile(
     r"(?:Cluster|Deployment|(?:Stateful|Daemon|Clone|Replica|Worker|Runner|Scale|Job|Pod)Set|Job|Server|Instance|Release|Application"
     r"|App|Agent|Collector|Operator|Installation|Stack|Tenant|Broker|Runner|Workflow|Machine|Failover|Replication|Sentinel)$"
@@ -59,16 +63,15 @@ OWNING_KINDS = re.compile(
     r"|vault|istio|awx|vm(?:single|alert|auth|alertmanager))(?:ql|db)?$"
 )
 POD_FIELDS = re.compile(
-    r"containers|podTemplate(?:Spec)?|podSpec|(?:min|max)?[rR]eplica(?:s|Count)|(?:numberOf)?[iI]nstances|nodeSets|image|tolerations"
-    r"|affinity|topologySpreadConstraints|volumeClaimTemplates?|deployment|statefulSet|daemonSet"
+    rf"{TEMPLATE_FIELDS.pattern}|(?:\w*R|r)eplica(?:s|Count)|(?:numberOfI|i)nstances|nodeSets|members|image|tolerations|affinity"
+    r"|topologySpreadConstraints|volumeClaimTemplates?|deployment|statefulSet|daemonSet|chart|chartRef|helmCharts?|manifests?|kustomize"
 )
-CHART_FIELDS = ("chart", "chartRef", "helmChart", "helmCharts", "manifest", "manifests", "kustomize")
 _BUILT_IN_GROUPS = {kind.group for kind in KINDS} | {"extensions"}
 
 
 def has_pods(value: Object) -> bool:
     """Whether an object of any kind brings pods."""
-    if _get_group(value) in _BUILT_IN_GROUPS:
+    if is_built_in_group(_get_group(value)):
         return value["kind"] in BUILT_IN
     return bool(explain_ownership(value))
 
@@ -78,29 +81,33 @@ def explain_ownership(value: Object) -> str:
     group, kind = _get_group(value), value["kind"]
     if reason := OWNERS.get(group, {}).get(kind):
         return reason
-    if group in _BUILT_IN_GROUPS or any(f".{group}".endswith(f".{each}") for each in HARMLESS_GROUPS):
+    if is_built_in_group(group) or any(f".{group}".endswith(f".{each}") for each in HARMLESS_GROUPS):
         return ""
-    spec = value.get("spec")
-    if HARMLESS_KINDS.search(kind):
+    if HARMLESS_KINDS.search(kind) and (kind in CONFIGURING or not _find_field(value.get("spec"), "spec", TEMPLATE_FIELDS)):
         return ""
-    if field := _find_field(spec, "spec"):
+    if field := _find_field(value.get("spec"), "spec", POD_FIELDS):
         return f"it has {field}"
     return "its kind usually runs pods" if OWNING_KINDS.search(kind) else ""
+
+
+def is_built_in_group(group: str) -> bool:
+    """Whether an API group is one of Kubernetes itself."""
+    return group in _BUILT_IN_GROUPS
 
 
 def _get_group(value: Object) -> str:
     return str(value.get("apiVersion", "")).rpartition("/")[0]
 
 
-def _find_field(value: Any, path: str) -> str:
+def _find_field(value: Any, path: str, names: re.Pattern[str]) -> str:
     """Return the first field that describes pods or charts, or ""."""
     if isinstance(value, list):
-        return next(filter(None, (_find_field(each, f"{path}[{index}]") for index, each in enumerate(value))), "")
+        return next(filter(None, (_find_field(each, f"{path}[{index}]", names) for index, each in enumerate(value))), "")
     if not isinstance(value, dict):
         return ""
     for name in value:
-        if POD_FIELDS.fullmatch(name) or name in CHART_FIELDS:
+        if names.fullmatch(name):
             return f"{path}.{name}"
     if value.get("kind") in BUILT_IN and "spec" in value:
         return f"a {value['kind']} in {path}"
-    return next(filter(None, (_find_field(each, f"{path}.{name}") for name, each in value.items())), "")
+    return next(filter(None, (_find_field(each, f"{path}.{name}", names) for name, each in value.items())), "")

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import shown
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 ANNOTATION = "kubeproof.io/accept"
+LEFT_OUT = "left_out"
+"""Stands in the place of a property, to accept that an owner of pods is not explored."""
 LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
 
 
@@ -35,8 +38,12 @@ class Acceptance(NamedTuple):
     def covers(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
         """Whether it accepts a violation that concerns these objects."""
         wanted = self.kind, self.namespace, self.name
-        is_meant = any(all(part in (None, own) for part, own in zip(wanted, each, strict=True)) for each in refs)
+        is_meant = any(map(self._names, refs))
         return self.property == property_ and self.event in (None, event) and (is_meant or not any(wanted))
+
+    def _names(self, ref: Ref) -> bool:
+        is_of_kind = self.kind is None or self.kind.lower() == ref.kind.lower()
+        return is_of_kind and self.namespace in (None, ref.namespace) and self.name in (None, ref.name)
 
     def invalid(self, problem: str) -> InvalidInput:
         """An error that names its place."""
@@ -52,9 +59,11 @@ def configured(accept: Accept, file: str, line: int | None) -> Acceptance:
     kinds = {
         each: kind.name for kind in KINDS if kind.plural in DECISIVE for each in (kind.singular, kind.plural, *kind.short_names)
     }
-    if (kind := given.lower().partition(".")[0]) not in kinds:
+    kind = given.lower().partition(".")[0]
+    # Any other kind is a custom one. With its group, it may be as similar to a built-in one as it likes.
+    if kind not in kinds and accept.property != LEFT_OUT and "." not in given and get_close_matches(kind, kinds, cutoff=0.8):
         raise found.invalid(f"object: {unknown_value(given, kinds)}")
-    return found._replace(kind=kinds[kind], name=name)
+    return found._replace(kind=kinds.get(kind, kind), name=None if name == "*" else name)
 
 
 def annotated(found: Found) -> Iterator[Acceptance]:
@@ -66,14 +75,19 @@ def annotated(found: Found) -> Iterator[Acceptance]:
     if found.origin is None or found.value["metadata"].get("ownerReferences"):
         return
     for keys, value in ((), found.value), (("spec", "template"), template_of(found.value) or {}):
-        for name, text in value.get("metadata", {}).get("annotations", {}).items():
-            if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
-                continue
-            line = found.origin.line_of(*keys, "metadata", "annotations", name)
-            place = Acceptance("", "", None, *found.ref, found.origin.file, line, f"{found.ref}: {name}")
-            if name != ANNOTATION:
-                raise place.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
-            yield from (_acceptance(place, each) for each in re.split(r"\s*\n\s*", text.strip()))
+        yield from read_annotations(found.ref, found.origin, value.get("metadata", {}).get("annotations"), keys)
+
+
+def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[str] = ()) -> Iterator[Acceptance]:
+    """What the annotations under some keys of an object of any kind accept. Raises InvalidInput."""
+    for name, text in annotations.items() if isinstance(annotations, dict) else ():
+        if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
+            continue
+        line = origin.line_of(*keys, "metadata", "annotations", name)
+        place = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
+        if name != ANNOTATION:
+            raise place.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
+        yield from (_acceptance(place, each) for each in re.split(r"\s*\n\s*", str(text).strip()))
 
 
 def _acceptance(place: Acceptance, text: str) -> Acceptance:

@@ -17,12 +17,19 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX, Inputs, NoWorkload, OnlyPolicies, read_inputs
+from kubeproof.conformance.systems.kubernetes.manifests.reading import (
+    NAMED_MAX,
+    Inputs,
+    NoWorkload,
+    OnlyLeftOut,
+    OnlyPolicies,
+    read_inputs,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
@@ -126,9 +133,11 @@ def _check_application(
         inputs = read_application(settings, limits, invariants, accepted, application, old)
     except LimitReached as limit:
         return [_stopped(subject, limit, begun)]
+    except OnlyLeftOut as error:
+        return [Result(subject, KIND, Verdict.UNKNOWN, message=error.args[2])]
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise accept nothing, without a word.
-        _require_known(acceptance, [*PROPERTIES, *[each.name for each in invariants]])
+        _require_known(acceptance, [*PROPERTIES, LEFT_OUT, *[each.name for each in invariants]])
     if out is not None:
         try:
             Path(out).mkdir(parents=True, exist_ok=True)
@@ -181,6 +190,7 @@ def read_application(
         accepted=accepted,
         resources=[kind.plural for each in invariants for kind in each.resolved(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
+        kinds=settings.kinds,
     )
     skipped = [f"files that are no manifests: {_name_some(application.skipped)}"] if application.skipped else []
     return replace(inputs, application=application, not_modelled=(*inputs.not_modelled, *skipped))

@@ -10,13 +10,15 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn, expand
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, template_of
+from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import revive_finished_jobs, take_selected_hooks
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, completed, invented
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated, read_annotations
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     Release,
     derive_change,
@@ -28,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, explain, find_unaccepted
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
@@ -47,6 +50,10 @@ class OnlyPolicies(NoWorkload):
     """The manifests have no workload, but budgets, autoscalers or quotas, which may change the verdict of other manifests."""
 
 
+class OnlyLeftOut(NoWorkload):
+    """All pods of the manifests belong to objects that cannot be explored."""
+
+
 @dataclass(frozen=True, slots=True)
 class Inputs:
     """The objects of a Problem, and what a report says about them."""
@@ -62,10 +69,13 @@ class Inputs:
     change: Change = field(default_factory=Change)
     former_change: Change = field(default_factory=Change)
     """What applying the deployed version once more would do."""
+    stand_ins: tuple[StandIn, ...] = ()
+    left_out: tuple[LeftOut, ...] = ()
 
     def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """The user's reason to accept a violation that concerns these objects; None if it is not accepted."""
         concerned = [*refs]
+        concerned += [each.owner for each in self.stand_ins if each.ref in concerned]
         return next((each.reason for each in self.accepted if each.covers(property_, event, concerned)), None)
 
 
@@ -79,6 +89,7 @@ def read_inputs(
     accepted: Iterable[Acceptance] = (),
     resources: Collection[str] = (),
     is_strict: bool = True,
+    kinds: Sequence[Description] = (),
 ) -> Inputs:
     """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
 
@@ -88,16 +99,21 @@ def read_inputs(
         raise InvalidInput("-", None, "expected standard input only once")
     decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict)
     old_decoder = Decoder(decoder.resources, is_strict=False)
-    old = _version(old_decoder.decoded(read_manifests(deployed, limits), namespace))
-    given = decoder.decoded(read_manifests(paths, limits), namespace)
-    given += take_selected_hooks(decoder, given, namespace)
+    old = _version(expand(old_decoder.decoded(read_manifests(deployed, limits), namespace), old_decoder, kinds).objects)
+    expansion = expand(decoder.decoded(read_manifests(paths, limits), namespace), decoder, kinds)
+    given = expansion.objects + take_selected_hooks(decoder, expansion.objects, namespace)
     new = _version(merge_workloads(old, given), filter(keeps_replicas, old))
+    accepted = [*accepted]
+    for ref, manifest in decoder.custom:
+        accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
     if not any(template_of(each.value) for each in new):
+        if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
+            raise OnlyLeftOut(str(paths[0]), None, explain(unaccepted))
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
-        if any(each.kind.name in ABOUT_PODS for each in new):
+        if not expansion.left_out and any(each.kind.name in ABOUT_PODS for each in new):
             raise OnlyPolicies(str(paths[0]), None, problem)
         raise NoWorkload(str(paths[0]), None, problem)
-    said = [*decoder.remarks.values()]
+    said = [*decoder.remarks.values(), *[f"{each.owner} is explored as {each.ref}" for each in expansion.stand_ins]]
     has_nodes = any(each.kind.name == "Node" for each in (*new, *old))
     if has_nodes and any(nodes):
         option = "--nodes" if nodes.number else "--zones" if nodes.zones else "--node-size"
@@ -133,10 +149,12 @@ def read_inputs(
         tuple(admission.without_addresses(each.value) for each in (*shared, *old)) if deployed else None,
         {each.ref: each.origin for each in (*old, *new) if each.origin},
         (*said, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
-        (*_omitted(decoder),),
+        (*_omitted(decoder), *map(describe, expansion.left_out)),
         (*accepted, *[acceptance for each in objects for acceptance in annotated(each)]),
         change=change,
         former_change=derive_change(releases[0], releases[0]),
+        stand_ins=tuple(expansion.stand_ins),
+        left_out=tuple(expansion.left_out),
     )
 
 

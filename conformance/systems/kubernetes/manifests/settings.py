@@ -6,6 +6,8 @@ from typing import Annotated, Literal
 
 import msgspec
 
+from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
+
 Count = Annotated[int, msgspec.Meta(ge=1)]
 Text = Annotated[str, msgspec.Meta(pattern=r"\S")]
 
@@ -27,6 +29,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     scores: Literal["even", "any"] = "even"
     seed: int = 0
     ignore_unknown_fields: bool = False
+    kinds: list[Description] = []
 
     @property
     def subject(self) -> str:

@@ -16,7 +16,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EV
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
@@ -61,7 +63,8 @@ def check_manifests(
     reporter = _Reporter(
         subject, inputs, problem, out, Adviser(problem, exploration.outcomes, limits, executor) if suggest else None
     )
-    return [reporter.result(outcome, basis) for outcome in outcomes]
+    restricted = [restrict(each, inputs.left_out, inputs.stand_ins, inputs.accepted) for each in outcomes]
+    return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]
 
 
 @dataclass(frozen=True, slots=True)

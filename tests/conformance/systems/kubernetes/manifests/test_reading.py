@@ -188,7 +188,11 @@ def test_the_output_of_helm(read):
     inputs = read("".join(f"---\n# Source: c/{name}.yaml\n{text}\n" for name, text in parts.items()) + f"---\n{custom}")
     assert str(inputs.origins[REF._replace(namespace="shop")]) == "a.yaml:3 (c/web.yaml)"
     assert (of(inputs, "Pod"), of(inputs, "Service")) == ([], [])
-    assert inputs.not_modelled == ("1 Service.serving.knative.dev", "hooks and tests of Helm: Pod check")
+    assert inputs.not_modelled == (
+        "1 Service.serving.knative.dev",
+        "hooks and tests of Helm: Pod check",
+        "Service a (a.yaml:32: its controller runs pods)",
+    )
 
 
 def test_folders(tmp_path):

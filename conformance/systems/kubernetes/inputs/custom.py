@@ -1,0 +1,165 @@
+"""Replaces custom objects by the built-in ones of their descriptions, and finds the owners of pods that are left out."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description, read_shipped
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, evaluate, fill, is_true
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import RENDERS, explain_ownership, is_built_in_group
+from kubeproof.conformance.systems.kubernetes.inputs.versions import group_of
+from kubeproof.conformance.systems.kubernetes.objects.fields import owners
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.impl.apiserver.strategy import Object
+
+ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
+AUTOSCALER = "HorizontalPodAutoscaler"
+VERSIONS = {"PodDisruptionBudget": "policy/v1", AUTOSCALER: "autoscaling/v2", "Service": "v1"} | dict.fromkeys(ROLLING, "apps/v1")
+
+
+class StandIn(NamedTuple):
+    """A built-in object that is explored in the place of its `owner`, a custom object."""
+
+    ref: Ref
+    owner: Ref
+    manifest: Manifest
+    """That of the owner."""
+    description: Description
+    siblings: Sequence[Description]
+    """All descriptions of the owner's kind."""
+
+
+class LeftOut(NamedTuple):
+    """An owner of pods that the `events` do not explore as it is. No events stand for all."""
+
+    ref: Ref
+    origin: Origin | None
+    reason: str
+    events: tuple[str, ...] = ()
+
+
+@dataclass(slots=True)
+class Expansion:
+    """The built-in objects of one version with the stand-ins, and what has become of its custom objects."""
+
+    objects: list[Found]
+    stand_ins: list[StandIn] = field(default_factory=list)
+    left_out: list[LeftOut] = field(default_factory=list)
+
+
+def expand(objects: Sequence[Found], decoder: Decoder, own: Sequence[Description] = ()) -> Expansion:
+    """Add the stand-ins of the custom objects that a decoder has met. A user's `own` descriptions replace the shipped ones.
+
+    Raises InvalidInput.
+    """
+    expansion = Expansion([*objects])
+    expansion.left_out += _find_foreign_owners(objects)
+    parents = {parent for each in objects for parent in _list_parents(each)}
+    has_saved_workloads = any(each.is_saved and each.kind.name in ROLLING for each in objects)
+    for ref, manifest in decoder.custom:
+        kind = f"{ref.kind}.{group_of(manifest)}"
+        descriptions = [each for each in own if kind in each.kinds] or [each for each in read_shipped() if kind in each.kinds]
+        reason = explain_ownership(manifest.value)
+        is_saved = "uid" in manifest.metadata or "resourceVersion" in manifest.metadata
+        if ref in parents or (reason == RENDERS and is_saved and has_saved_workloads):
+            continue  # A dump has what its controller has created.
+        if descriptions and manifest.name:
+            try:
+                _add_stand_ins(expansion, ref, manifest, descriptions)
+            except NotEvaluable as error:
+                raise manifest.invalid(f"in the description of {kind}, {error}") from None
+            decoder.ignored[kind] -= 1
+        elif reason:
+            expansion.left_out.append(LeftOut(ref, manifest.origin, reason))
+    decoder.ignored = +decoder.ignored
+    _connect_autoscalers(expansion)
+    return expansion
+
+
+def _list_parents(found: Found) -> list[Ref]:
+    """Return the custom objects that control an object."""
+    controllers = [each for each in owners(found.value) if each.get("controller")]
+    custom = [each for each in controllers if not is_built_in_group(each.get("apiVersion", "").rpartition("/")[0])]
+    return [Ref(each.get("kind", ""), found.ref.namespace, each.get("name", "")) for each in custom]
+
+
+def _find_foreign_owners(objects: Sequence[Found]) -> Iterator[LeftOut]:
+    """Yield the owners of pods whose controllers the search does not run."""
+    parents: dict[Ref, Origin | None] = {}
+    for each in objects:
+        if each.kind.name == "ReplicationController":
+            yield LeftOut(each.ref, each.origin, "its controller is not run")
+        elif each.kind.name in ("Pod", "ReplicaSet"):
+            parents |= dict.fromkeys(_list_parents(each), each.origin)
+    for ref, origin in parents.items():
+        yield LeftOut(ref, origin, "the dump has its pods, which only its controller replaces")
+
+
+def _add_stand_ins(expansion: Expansion, owner: Ref, manifest: Manifest, descriptions: Sequence[Description]) -> None:
+    known = [each.manifest.value for each in expansion.stand_ins if each.owner == owner]
+    if manifest.value in known:
+        return
+    gaps = [gap for each in descriptions for gap in each.unknown if is_true(gap.when, manifest.value)]
+    expansion.left_out += [LeftOut(owner, manifest.origin, gap.reason, tuple(gap.events)) for gap in gaps]
+    applicable = [each for each in descriptions if is_true(each.when, manifest.value)]
+    if not applicable and all(gap.events for gap in gaps):
+        expansion.left_out.append(LeftOut(owner, manifest.origin, "no description of its kind applies to it"))
+    for description in applicable:
+        found = _build(owner, manifest, description)
+        if any(each.ref == found.ref for each in expansion.objects):
+            expansion.left_out.append(LeftOut(owner, manifest.origin, f"the input has a {found.ref} already"))
+        else:
+            expansion.objects.append(found)
+            expansion.stand_ins.append(StandIn(found.ref, owner, manifest, description, descriptions))
+
+
+def _build(owner: Ref, manifest: Manifest, description: Description) -> Found:
+    spec = json.loads(json.dumps(fill(description.spec, manifest.value) or {}))
+    if description.like in ROLLING:
+        try:
+            _complete(spec, owner)
+        except (AttributeError, TypeError):
+            raise manifest.invalid("expected a pod template with metadata, spec and a list of containers", "spec") from None
+    metadata = {"name": evaluate(description.name, manifest.value), "namespace": owner.namespace}
+    value = {"apiVersion": VERSIONS[description.like], "kind": description.like, "metadata": metadata, "spec": spec}
+    origin = replace(manifest.origin, first_line=manifest.origin.line, text=json.dumps(value), is_rendered=True, owner=str(owner))
+    # The schema of a custom kind may have more fields than the built-in one.
+    [found] = Decoder(is_strict=False).decoded([Manifest(value, origin)])
+    return found
+
+
+def _complete(spec: Object, owner: Ref) -> None:
+    """Add what the API server requires of a workload, and what has no bearing on where its pods run."""
+    template = spec.setdefault("template", {})
+    template["metadata"] = template.get("metadata") or {}
+    labels = template["metadata"].get("labels") or {"kubeproof.io/owner": f"{owner.kind}-{owner.name}"[:63].rstrip("-.")}
+    template["metadata"]["labels"] = labels
+    spec.setdefault("selector", {"matchLabels": labels})
+    pod = template.setdefault("spec", {})
+    pod["containers"] = pod.get("containers") or [{}]
+    for container in pod["containers"]:
+        container.setdefault("name", "main")
+        container.setdefault("image", "unknown")
+
+
+def _connect_autoscalers(expansion: Expansion) -> None:
+    """Point autoscalers at the stand-ins of their targets. A custom autoscaler also starts a workload without replicas."""
+    workloads = {each.owner: each.ref for each in expansion.stand_ins if each.ref.kind in ROLLING}
+    custom = {each.ref for each in expansion.stand_ins}
+    specs: dict[Ref, Any] = {each.ref: each.value.get("spec") for each in expansion.objects}
+    for ref, spec in specs.items():
+        if ref.kind != AUTOSCALER or not spec:
+            continue
+        written = spec.get("scaleTargetRef", {})
+        target = Ref(written.get("kind", ""), ref.namespace, written.get("name", ""))
+        if target in workloads:
+            target = workloads[target]
+            spec["scaleTargetRef"] = {"apiVersion": "apps/v1", "kind": target.kind, "name": target.name}
+        if ref in custom and (specs.get(target) or {}).get("replicas") == 0:
+            specs[target]["replicas"] = spec.get("minReplicas", 1)

@@ -1,0 +1,120 @@
+"""Makes a result speak of the user's custom objects and their fields, where the search has only known their stand-ins."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, cast
+
+import yaml
+
+from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
+from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, named
+from kubeproof.impl.apiserver.patches.merge import merged
+
+VERBATIM = ("assumptions_made", "counterexample")
+"""The fields of a result that say what stands for what, or name a file."""
+
+
+class Inexpressible(Exception):
+    """No field of a custom object makes a change of its stand-in, or one that does would change more."""
+
+
+def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
+    """Return a result with the names of custom objects. A fix remains only if it can be made in them."""
+    if not stand_ins:
+        return result
+    violations = [_translate_fixes(each, stand_ins) for each in cast(list[Json], result.details["violations"])]
+    suggestions = {each["what"]: each for violation in violations for each in violation["suggestions"]}
+    details = {**result.details, "violations": violations, "suggestions": [*suggestions.values()]}
+    names = {}
+    for each in stand_ins:
+        for namespace in ("", each.ref.namespace):
+            own = named(each.ref.kind, each.ref.name, namespace)
+            owner = named(each.owner.kind, each.owner.name, namespace)
+            names[own] = owner if each.ref.kind in (*ROLLING, AUTOSCALER) else f"{own} of {owner}"
+    pattern = re.compile(rf"\b(?:{'|'.join(map(re.escape, names))})(?![\w/-]|\.\w)")
+
+    def rename(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {name: each if name in VERBATIM else rename(each) for name, each in value.items()}
+        if isinstance(value, list):
+            return [*map(rename, value)]
+        return pattern.sub(lambda found: names[found[0]], value) if isinstance(value, str) else value
+
+    return replace(result, message=rename(result.message), details=rename(details))
+
+
+def _translate_fixes(violation: Json, stand_ins: Sequence[StandIn]) -> Json:
+    suggestions = []
+    for each in violation["suggestions"]:
+        try:
+            suggestions.append(_translate_fix(each, stand_ins))
+        except (Inexpressible, NotEvaluable):
+            continue
+    concerned = {place["what"] for place in violation["places"]}
+    owners = {each.owner for each in stand_ins if named(each.ref.kind, each.ref.name, each.ref.namespace) in concerned}
+    for stand_in in stand_ins:
+        if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation["property"])):
+            what = f"in {stand_in.owner}, {fix} (not explored)"
+            suggestions.append({"what": what, "keeps_guarantee": False, "drawback": None, "patch": "", "explored_with": []})
+    return violation | {"suggestions": suggestions}
+
+
+def _translate_fix(suggestion: Json, stand_ins: Sequence[StandIn]) -> Json:
+    by_ref = {each.ref: each for each in stand_ins}
+    documents = []
+    fields: list[str] = []
+    for text in re.split(r"^---\n", suggestion["patch"], flags=re.MULTILINE):
+        patch = yaml.safe_load(text) or {}
+        metadata = patch.get("metadata", {})
+        stand_in = by_ref.get(Ref(patch.get("kind", ""), metadata.get("namespace", "default"), metadata.get("name", "")))
+        if stand_in is None:
+            documents.append(text)
+            continue
+        if patch.keys() != {"apiVersion", "kind", "metadata", "spec"}:
+            raise Inexpressible
+        owner = stand_in.owner
+        own: Json = {
+            "apiVersion": stand_in.manifest.value["apiVersion"],
+            "kind": owner.kind,
+            "metadata": metadata | {"name": owner.name},
+        }
+        for keys, value in _list_changes(patch["spec"], []):
+            source = trace(stand_in.description.spec, keys)
+            if source is None:
+                raise Inexpressible
+            fields.append(".".join(source))
+            inner = own
+            for key in source[:-1]:
+                inner = inner.setdefault(key, {})
+            inner[source[-1]] = value
+        _require_no_other_effect(stand_in, merged(stand_in.manifest.value, own))
+        documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(own, sort_keys=False)}")
+    if not fields:
+        return suggestion
+    return suggestion | {"what": f"{suggestion['what']} ({listed(fields)})", "patch": "---\n".join(documents)}
+
+
+def _list_changes(patch: Any, keys: list[str]) -> Iterator[tuple[list[str], Any]]:
+    if isinstance(patch, dict) and patch:
+        for name, each in patch.items():
+            yield from _list_changes(each, [*keys, name])
+    else:
+        yield keys, patch
+
+
+def _require_no_other_effect(stand_in: StandIn, after: Json) -> None:
+    """Only the change of one stand-in was explored, so the changed owner must mean the same in all else."""
+    before = stand_in.manifest.value
+    for each in stand_in.siblings:
+        if is_true(each.when, before) != is_true(each.when, after):
+            raise Inexpressible
+        if any(is_true(gap.when, after) and not is_true(gap.when, before) for gap in each.unknown):
+            raise Inexpressible
+        if each is not stand_in.description and is_true(each.when, after) and fill(each.spec, before) != fill(each.spec, after):
+            raise Inexpressible
