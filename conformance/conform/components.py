@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane import names
 
@@ -88,6 +89,12 @@ def add_flags(command: Sequence[str], replaces: Sequence[str]) -> list[str]:
 def get_batching_s(replaces: Sequence[str]) -> float:
     """Return the longest time for which the component delays its reaction to an event."""
     return max((BATCHING.get(name, 0.0) for name in (*replaces, *_list_controllers(replaces))), default=0.0)
+
+
+def find_version(record: Record) -> str | None:
+    """Return the version that the component has logged in a test."""
+    lines = [each.text for each in record.timeline if each.kind == "log"]
+    return next((found[1] for found in map(VERSION.search, lines) if found), None)
 
 
 def _list_controllers(replaces: Sequence[str]) -> list[str]:

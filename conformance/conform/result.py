@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
-from kubeproof.conformance.conform.components import VERSION, Component
+from kubeproof.conformance.conform.components import Component, find_version
 from kubeproof.conformance.conform.differences import OF_STATUS
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
@@ -38,7 +38,7 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
     details = {
         **result.details,
         "component": subject.component.name,
-        "version": _find_version(campaign),
+        "version": find_version(campaign.probe) if campaign.probe else None,
         "hazards": hazards,
         "differences": _list_differences(campaign),
         "table": _tabulate(campaign),
@@ -71,11 +71,6 @@ def _read(name: str, component: Component) -> Plan:
         if not component.can_replace(replaced):
             raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
     return plan._replace(replaces=plan.replaces or (component.executable,))
-
-
-def _find_version(campaign: ComponentCampaign) -> str | None:
-    lines = [each.text for each in campaign.probe.timeline if each.kind == "log"] if campaign.probe else []
-    return next((found[1] for found in map(VERSION.search, lines) if found), None)
 
 
 def _list_hazards(campaign: ComponentCampaign) -> Iterator[dict[str, Any]]:

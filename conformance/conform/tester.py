@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from heapq import merge
 
+from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.conform.differences import differences
 from kubeproof.conformance.conform.reference import reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
@@ -49,7 +50,9 @@ class ComponentTester(Tester):
 
     def _compare(self, task: Task, real: Outcome) -> Comparison | None:
         """Run the test on the reference. Returns None if that has no write at which the fault happens."""
-        command = reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command)
+        command = reference_command(
+            self.operator.replaces, real.record.stale_lists, self.operator.command, find_version(real.record)
+        )
         operator = self.operator._replace(command=command)
         twin = self._run(operator, task._replace(test=task.test._replace(startup=frozenset())))
         if happened(twin.record) != task.test.faults:

@@ -17,6 +17,7 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, ge
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
 from kubeproof.impl.controllers import Options as ControllerOptions
 from kubeproof.impl.controllers import all_controllers, controllers
+from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
 from kubeproof.impl.scheduler import SchedulerProcess
@@ -63,6 +64,7 @@ def master(
     has_rbac: bool = False,
     is_reversed: bool = False,
     without: Collection[str] = (),
+    fixes: Fixes = NO_FIXES,
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
@@ -71,7 +73,7 @@ def master(
     that run elsewhere, as `--controllers` does.
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
-    of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers)
+    of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers, fixes)
     if is_complete or has_rbac:
         of_cluster += (ROLE_AGGREGATION,)
     if is_complete:

@@ -96,10 +96,10 @@ def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, fixes: Fix
     )
 
 
-def all_controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
+def all_controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, fixes: Fixes = NO_FIXES) -> tuple[Controller, ...]:
     """All of them, with their Events."""
-    further = (replication_controller(bugs), cron_job(options.time_zones), autoscaler(options), EPHEMERAL_VOLUME)
-    return tuple(map(with_events, (*controllers(options, bugs), *further)))
+    further = (replication_controller(bugs), cron_job(options.time_zones, fixes), autoscaler(options), EPHEMERAL_VOLUME)
+    return tuple(map(with_events, (*controllers(options, bugs, fixes), *further)))
 
 
 __all__ = ["DEFAULT", "Options", "all_controllers", "controllers"]

@@ -27,12 +27,15 @@ from kubeproof.impl.client.process import Requests
 from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
+from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.scheduler.configuration import Configuration
 
 REFERENCE = "kubeproof-reference"
 """The first word of its command. The others are what it runs, as in `Operator.replaces`, and flags."""
 STALE_LISTS = "--stale-lists="
 """The resources, between commas, that it first lists with resourceVersion=0, as client-go does without WatchListClient."""
+AWAITS_OWN_WRITES = "--awaits-own-writes"
+"""Turns on the fix of that name."""
 WATCH_OPTIONS = ("watch", "sendInitialEvents", "resourceVersionMatch", "allowWatchBookmarks")
 
 
@@ -204,6 +207,8 @@ def _select_components(words: Sequence[str], root_ca: str) -> list[Master]:
     options = read_options(words)._replace(root_ca=root_ca, time_zones=ZoneInfo)
     configuration = Configuration(is_concurrent=True)
     others = ACCOUNTS.keys() - wanted
-    components = master(cloud_of(()), Random(0).choice, configuration, options=options, is_complete=True, without=others)
+    fixes = Fixes(awaits_own_writes=AWAITS_OWN_WRITES in words)
+    cloud = cloud_of(())
+    components = master(cloud, Random(0).choice, configuration, options=options, is_complete=True, without=others, fixes=fixes)
     is_selected = {CONTROLLER_MANAGER: bool(wanted), SCHEDULER: SCHEDULER in words}
     return [component for component in components if is_selected.get(component.lease)]

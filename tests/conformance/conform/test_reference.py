@@ -104,3 +104,8 @@ def test_the_ties_of_a_scheduler_are_no_difference():
     first, second = (record._replace(writes=(write,)) for write in bindings)
     assert differences(first, second, setup) == []
     assert differences(first, record, setup) == ["the component binds a pod with priority 0 less often than the reference"]
+
+
+@pytest.mark.parametrize(("version", "awaits"), [(None, False), ("v1.34.3", False), ("v1.36.0-eks-1", True)])
+def test_the_reference_awaits_its_own_writes_as_the_release_does(version, awaits):
+    assert ("--awaits-own-writes" in reference_command(["job-controller"], version=version)) == awaits
