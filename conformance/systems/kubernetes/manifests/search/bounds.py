@@ -73,7 +73,7 @@ def _are_alike(world: World, old: Generation, new: Generation) -> bool:
         return False
     rules: list[list[object]] = []
     for generation in (old, new):
-        if not len(generation.pods) == len(old.pods) == _workload_of(world, generation)["spec"]["replicas"]:
+        if not len(generation.pods) == len(old.pods) == generation.workload["spec"]["replicas"]:
             return False
         rules.append([])
         for constraint in generation.constraints:
@@ -82,10 +82,6 @@ def _are_alike(world: World, old: Generation, new: Generation) -> bool:
                 return False
             rules[-1].append(constraint._asdict() | {"selector": selected})
     return old.usable == new.usable and rules[0] == rules[1]
-
-
-def _workload_of(world: World, generation: Generation) -> Json:
-    return world.controllers.objects[generation.state.workloads[0][0]]
 
 
 class Bounds:
@@ -97,7 +93,7 @@ class Bounds:
         self._new = new
         self._replicas = len(old.pods)
         self._template = world.templates.of(old.state.waiting[0])
-        self._workload = _workload_of(world, new)
+        self._workload = new.workload
         self._nodes = [ObjectInfo(each) for each in world.inventory.nodes]
         self._installation = Installation(world.scope, world.effort, self._replicas)
         self._constraints = [each for each in new.constraints if each.selector.matches(new.pods[0].labels)]

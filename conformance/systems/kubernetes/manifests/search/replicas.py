@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import NOWHERE, St
 from kubeproof.conformance.systems.kubernetes.manifests.steps.placing import outlook, scheduler_moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 
@@ -24,6 +25,7 @@ PLACEMENTS_MAX = 5_000
 class Generation(NamedTuple):
     """The pods of one version, as its controller creates them in an empty cluster."""
 
+    workload: Json
     state: State
     """All pods are pending, apart from those that admission rejects."""
     pods: Sequence[PodInfo]
@@ -43,7 +45,8 @@ def create_generation(world: World, version: Version) -> Generation | None:
         return None
     found, _ = outlook(world, state, NOWHERE, state.waiting[0])
     usable = frozenset([name for block, _ in found.bindings for name in world.topology.members[block]])
-    return Generation(state, [world.scheduling.pod_info(pod) for pod in state.waiting], usable)
+    workload = world.controllers.objects[world.controllers.applied(0, (), version)[0]]
+    return Generation(workload, state, [world.scheduling.pod_info(pod) for pod in state.waiting], usable)
 
 
 def _create_pods(world: World, version: Version) -> State:

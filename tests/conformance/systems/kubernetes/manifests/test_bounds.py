@@ -74,6 +74,13 @@ def test_bounds_clear_nothing_that_the_unreduced_search_finds(seed, monkeypatch)
     assert findings(problem, event, NONE._replace(bounds=True)) == expected
 
 
+@pytest.mark.parametrize(("policy", "verdict"), [("OrderedReady", "violated"), ("Parallel", "holds")])
+def test_an_ordered_stateful_set_can_wait_for_a_zone_that_it_has_to_refill_first(policy, verdict):
+    spec = {"podManagementPolicy": policy, "volumeClaimTemplates": [b.claim_template("zonal")]}
+    problem = Problem((*b.nodes(6), b.workload("web", 12, "StatefulSet", pod=b.spread("web"), **spec)))
+    assert explore(problem, ["upgrade"], effort=100_000).outcomes[0].properties["pods_placed"] == verdict
+
+
 @pytest.mark.parametrize(
     ("kind", "rules", "budget", "expected"),
     [
