@@ -307,6 +307,13 @@ class Bounds:
     def _counts_old_pods(self, constraint: Constraint) -> bool:
         return constraint.selector.matches(self._old.pods[0].labels)
 
+    def _stops_at_first_node(self, constraint: Constraint) -> bool:
+        """Return whether an upgrade cannot empty a node, since a constraint over nodes leaves too few places on the others."""
+        domains = self._find_domains(constraint, NO_NODES)
+        if self._event != "upgrade" or constraint.honors_taints or any(len(each) > 1 for each in domains):
+            return False
+        return self._replicas - sum(map(self._count_most, domains[1:])) > self._missing_max
+
     def _keeps_spread(self, constraint: Constraint) -> bool:
         """Return whether a constraint is met once the event has converged.
 
@@ -317,7 +324,7 @@ class Bounds:
         domains = self._find_domains(constraint, NO_NODES)
         if self._event == "install" or len(domains) == 1 or constraint.max_skew >= self._replicas:
             return True
-        if self._event in ("drain", "node_loss", "zone_loss"):
+        if self._event in ("drain", "node_loss", "zone_loss") or self._stops_at_first_node(constraint):
             if all(domain <= outage or domain.isdisjoint(outage) for domain in domains for outage in self._outages):
                 return True
             if any(domain <= outage for domain in domains for outage in self._outages):
