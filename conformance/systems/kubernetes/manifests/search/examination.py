@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref
 GLANCE = 100_000
 """The effort of a first search, after which random walks get their turn."""
 MERGED_MIN = 4 * GLANCE
-DIRECTED_MIN = 10 * GLANCE
+DIRECTED_MIN = 20 * GLANCE
 """The directed walks of 100 pods take less."""
 
 

@@ -10,7 +10,7 @@ from random import Random
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
 from kubeproof.conformance.systems.kubernetes.manifests.properties import Judge
-from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import ORDERS, Directed, Erratic, Walker
+from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import Erratic, Walker, list_directed
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
@@ -85,7 +85,7 @@ class Search:
         self._graphs = [_Graph()]
         self._graphs[0].number(world.topology.canonical(self.first), -1)
         self._random = Random(world.inventory.problem.seed)
-        self._orders = [*ORDERS]
+        self._directed = list_directed(world)
 
     def violations(self, stage: int, state: State, *, is_at_rest: bool) -> Sequence[Violation]:
         """The violations in a state. Those of the installation count only if that is the event."""
@@ -113,9 +113,9 @@ class Search:
 
     def walk_directed(self, wanted: Collection[Finding] | None) -> None:
         """Take the directed walks that have not been taken, until all is found. Raises Exhausted."""
-        while self._orders and not self.has_found(wanted):
-            self.findings.states += self._walk(Directed(self.world, self._orders[0]), wanted)
-            del self._orders[0]
+        while self._directed and not self.has_found(wanted):
+            self.findings.states += self._walk(self._directed[0](), wanted)
+            del self._directed[0]
 
     def walk(self, wanted: Collection[Finding] | None) -> None:
         """Take directed walks, then random ones, until all is found. Raises Exhausted."""

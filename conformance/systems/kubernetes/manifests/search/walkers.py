@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import islice
 from random import Random
 from typing import Protocol
@@ -14,11 +15,10 @@ Sources = Sequence[tuple[str, Iterable[Move]]]
 """The moves of a state by the kind of their actor."""
 CONTROLLERS = "controllers"
 """Stands for all kinds of actors that an order does not name."""
-ORDERS = (
-    ("event", "nodes", CONTROLLERS, "terminating", "scheduler", "running"),
-    ("scheduler", "running", "terminating", "event", CONTROLLERS, "nodes"),
-)
-"""In the first, pods go as early as they can, and come as late. In the second, each is replaced before the next one goes."""
+HASTY = ("event", "nodes", CONTROLLERS, "terminating", "scheduler", "running")
+"""Pods are removed as early as they can be, and replaced as late."""
+PATIENT = ("scheduler", "running", "terminating", "event", CONTROLLERS, "nodes")
+"""Each pod is replaced before the next one is removed."""
 GOES_ON = 10
 """So much more likely does a random walk upgrade another node than it ends the upgrade."""
 WAYS_MAX = 50
@@ -40,19 +40,19 @@ class Directed:
 
     def __init__(self, world: World, order: Sequence[str]) -> None:
         self._world = world
-        self._ranks = {kind: rank for rank, kind in enumerate(order)}
+        self._order = order
         self._disruptions = 0
 
     def choose(self, sources: Sources) -> Move | None:
         """Return one of the moves, or None if there is none."""
-        if self._ranks["scheduler"] < self._ranks[CONTROLLERS]:
+        if self._order == PATIENT:
             sources = sources[::-1]  # The latest ReplicaSet then creates its pods before an old one deletes any.
-        for kind, source in sorted(sources, key=lambda each: self._ranks.get(each[0], self._ranks[CONTROLLERS])):
+        for kind, source in _sort(sources, self._order):
             if kind == "event":
                 move = max(source, key=self._count_disrupted, default=None)
                 self._disruptions += move is not None
             elif kind == "nodes" and self._disruptions >= len(self._world.topology.nodes):
-                move = min(source, key=lambda each: len(each.state.agenda), default=None)  # It ends an upgrade.
+                move = _end_upgrade(source)
             else:
                 move = next(iter(source), None)
             if move:
@@ -62,6 +62,55 @@ class Directed:
     def _count_disrupted(self, move: Move) -> int:
         hosts = [self._world.hosts.all[number] for number in move.state.nodes]
         return sum(pod & PHASE in (READY, AVAILABLE) for host in hosts if host.phase != UP for pod in host.pods)
+
+
+class Halfway:
+    """Puts pods on the emptiest nodes, and upgrades the first half of the nodes as fast as it can.
+
+    That leaves the zones unequally depleted, which `Directed` never does.
+    """
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._disruptions = 0
+
+    def choose(self, sources: Sources) -> Move | None:
+        """Return one of the moves, or None if there is none."""
+        for kind, source in _sort(sources, HASTY):
+            if kind == "scheduler":
+                move = min(source, key=self._measure_crowding, default=None)
+            elif kind == "event":
+                move = min(source, key=self._measure_distance, default=None)
+                self._disruptions += move is not None
+            elif kind == "nodes" and 2 * self._disruptions >= len(self._world.topology.nodes):
+                move = _end_upgrade(source)
+            else:
+                move = next(iter(source), None)
+            if move:
+                return move
+        return None
+
+    def _measure_crowding(self, move: Move) -> int:
+        return sum(len(self._world.hosts.all[number].pods) ** 2 for number in move.state.nodes)
+
+    def _measure_distance(self, move: Move) -> int:
+        """Return how far the disrupted node is from the next one in turn."""
+        hosts = self._world.hosts
+        disrupted = [node for node in range(len(move.state.nodes)) if hosts.phase(move.state, node) != UP]
+        return abs(min(disrupted, default=0) - self._disruptions)
+
+
+def _sort(sources: Sources, order: Sequence[str]) -> Sources:
+    return sorted(sources, key=lambda each: order.index(each[0] if each[0] in order else CONTROLLERS))
+
+
+def _end_upgrade(moves: Iterable[Move]) -> Move | None:
+    return min(moves, key=lambda each: len(each.state.agenda), default=None)
+
+
+def list_directed(world: World) -> list[Callable[[], Walker]]:
+    """Return what starts each walk that is worth taking before the random ones."""
+    return [partial(Directed, world, HASTY), partial(Directed, world, PATIENT), partial(Halfway, world)]
 
 
 class Erratic:
