@@ -125,7 +125,8 @@ def read_inputs(
     refs = {each.ref for each in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
     kept = [each for each in old if each.ref not in refs and not is_pruned(each)]
-    validate_needs([*old, *new])
+    validate_needs(old, new)
+    validate_needs(new, kept)
     added = environment.assumed([*old, *new])
     shared = [each for each, _ in added]
     releases = Release(old, old_decoder.unread), Release(new, decoder.unread)

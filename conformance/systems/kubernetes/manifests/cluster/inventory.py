@@ -62,7 +62,8 @@ class Inventory:
             ref: old[ref]["spec"].get("selector") for ref in map(ref_of, self.budgets) if _is_reselected(ref, old, new)
         }
         """The selectors that budgets have lost by the change."""
-        self.webhooks = Webhooks([each for each in self.objects if ref_of(each) not in removed or each["kind"] not in WEBHOOKS])
+        registered = [each for each in self.objects if ref_of(each) not in removed or each["kind"] not in WEBHOOKS]
+        self.webhooks = Webhooks(registered, limits)
         self.storage = Storage(self.api, self.objects, self.workloads)
 
     def of_kind(self, kind: str) -> list[Json]:

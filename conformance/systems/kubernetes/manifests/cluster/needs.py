@@ -8,9 +8,10 @@ from difflib import get_close_matches
 from typing import NamedTuple
 
 from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.files import shown
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 ANNOTATION = "kubeproof.io/ready-when"
 CONDITION = re.compile(r"leader|quorum(?: +(?P<size>[1-9][0-9]{0,8}))?|service +(?:(?P<namespace>[\w-]+)/)?(?P<name>[\w-]+)")
@@ -32,16 +33,19 @@ NO_NEEDS = Needs()
 
 
 def find_needs(workload: Json, template: Json) -> Needs:
-    """Return the needs of the pods of a template. Its annotation replaces that of the workload."""
+    """Return the needs of the pods of a template. Its annotation replaces that of the workload. Raises InvalidInput."""
     annotations = (workload["metadata"].get("annotations") or {}) | (template.get("metadata", {}).get("annotations") or {})
     if workload["kind"] not in DECLARING or ANNOTATION not in annotations:
         return NO_NEEDS
-    return _parse(annotations[ANNOTATION], workload["metadata"]["namespace"])
+    try:
+        return _parse(annotations[ANNOTATION], workload["metadata"]["namespace"])
+    except ValueError as error:  # Only the objects of a Run come here without validate_needs.
+        raise InvalidInput(str(ref_of(workload)), None, f"{ANNOTATION}: {error}") from None
 
 
-def validate_needs(objects: Sequence[Found]) -> None:
-    """Raise InvalidInput at the line of the first annotation that is wrong."""
-    services = [each.ref for each in objects if each.kind.name == "Service"]
+def validate_needs(objects: Sequence[Found], others: Sequence[Found]) -> None:
+    """Raise InvalidInput at the line of the first annotation that is wrong. It may also name a Service among the `others`."""
+    services = [each.ref for each in (*objects, *others) if each.kind.name == "Service"]
     for found in objects:
         # Controllers copy annotations to what they create.
         if found.origin is None or found.value["metadata"].get("ownerReferences"):

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api, as_written
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
@@ -62,8 +63,9 @@ class Webhook(NamedTuple):
 class Webhooks:
     """The webhooks of an input that fail closed."""
 
-    def __init__(self, objects: Sequence[Json]) -> None:
+    def __init__(self, objects: Sequence[Json], limits: Limits | None = None) -> None:
         self._objects = objects
+        self._limits = limits
         self.definitions: dict[Webhook, Json] = {}
         for configuration in objects:
             if configuration["kind"] not in WEBHOOKS:
@@ -99,7 +101,7 @@ class Webhooks:
 
     @cached_property
     def _api(self) -> Api:
-        return Api([each for each in self._objects if each["kind"] != "ResourceQuota"])
+        return Api([each for each in self._objects if each["kind"] != "ResourceQuota"], self._limits)
 
     def _configuration(self, webhook: Webhook) -> Json:
         definition = self.definitions[webhook]

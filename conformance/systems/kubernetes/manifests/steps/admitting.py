@@ -44,8 +44,9 @@ def _requests(world: World, move: Move) -> Iterator[tuple[webhooks.Operation, Te
                 yield OF_PODS[change.verb], world.templates.of(change.before)
             continue
         kind, namespace, name = change.target
+        is_of_set = kind == "ReplicaSet" and change.verb in OF_REPLICA_SETS
         for number, workload in enumerate(world.group.workloads):
             if change.verb == "apply" and workload.ref == change.target:
                 yield webhooks.APPLY, number
-            elif kind == "ReplicaSet" and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
+            elif is_of_set and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
                 yield OF_REPLICA_SETS[change.verb], number
