@@ -50,7 +50,7 @@ def test_the_spare_node_lets_a_rollout_end():
 def test_the_change_from_the_deployed_version():
     Path("large.yaml").write_text(WEB + "        resources: {requests: {cpu: 5}}\n")
     options = "--nodes 1 --node-size cpu=4 --jobs 1 --no-suggestions"
-    code, [result] = invoke(f"manifests large.yaml --from web.yaml {options}")
+    code, [result, *_] = invoke(f"manifests large.yaml --from web.yaml {options}")
     assert (code, result["event"], result["properties"]["rollout_ends"]) == (1, "rollout", "violated")
     assert invoke(f"manifests web.yaml --from large.yaml {options}")[1][0]["properties"]["rollout_ends"] == "holds"
 

@@ -52,6 +52,8 @@ def results_of(
     # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
     for event in settings.events:
         parse_event(event)
+    if settings.only_new and not settings.deployed:
+        raise InvalidInput("--only-new", None, "expected the deployed version to compare with: give it with --from")
     for hazard in settings.forbid:
         if hazard not in HAZARDS:
             raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
@@ -153,10 +155,19 @@ def _check_application(
         change=inputs.change,
         forbidden=tuple(dict.fromkeys(settings.forbid)),
     )
-    events = [*dict.fromkeys(settings.events or ["rollout"] * bool(old))]
+    events = [*dict.fromkeys(settings.events)]
     try:
         return check_manifests(
-            subject, inputs, problem, events, limits, out=out, executor=executor, progress=progress, suggest=suggest
+            subject,
+            inputs,
+            problem,
+            events,
+            limits,
+            only_new=settings.only_new,
+            out=out,
+            executor=executor,
+            progress=progress,
+            suggest=suggest,
         )
     except LimitReached as limit:
         return [_stopped(subject, limit, begun)]

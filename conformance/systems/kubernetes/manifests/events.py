@@ -20,6 +20,8 @@ EVENTS = {
     "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor's view is stale.",
 }
 DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
+DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS]))
+"""The change itself comes first."""
 FAULTS = ("drain", "upgrade", "node_loss", "zone_loss")
 """The events that take nodes away."""
 

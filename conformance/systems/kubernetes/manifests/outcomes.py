@@ -40,6 +40,8 @@ Verb = Literal[
     "take_over",  # a new leader of the Component `target` begins
     "taint",  # the node is found unreachable, and its pods are marked as not ready
 ]
+Identity = tuple[str, str, Ref | None]
+"""An event, a property, and the object for which it fails."""
 
 
 class Write(NamedTuple):
@@ -129,6 +131,11 @@ class Counterexample:
     """For `comes_to_rest`: the steps from this index on repeat for ever."""
     is_at_minimum: bool = False
     """Whether the steps start from the fewest replicas that the autoscalers may leave."""
+
+    @property
+    def identity(self) -> Identity:
+        """What tells its violation from others, also in another version of the objects."""
+        return self.event, self.violation.property, self.violation.subject
 
 
 class Note(NamedTuple):

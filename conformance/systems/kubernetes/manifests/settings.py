@@ -19,6 +19,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     command: Text | None = None
     values: list[str] = []
     deployed: list[str] = msgspec.field(default=[], name="from")
+    only_new: bool = False
     events: list[str] = []
     nodes: Count | None = None
     zones: Count | None = None

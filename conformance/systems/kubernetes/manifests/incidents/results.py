@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from zlib import crc32
@@ -12,14 +12,15 @@ from zlib import crc32
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Note, Outcome, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
@@ -39,6 +40,7 @@ def check_manifests(
     events: Sequence[str],
     limits: Limits,
     *,
+    only_new: bool = False,
     out: str | None = None,
     executor: Executor | None = None,
     progress: Callable[[int, int], None] | None = None,
@@ -48,8 +50,11 @@ def check_manifests(
 
     Without `events`, the default events are explored. One of those that cannot happen, such as the loss of the only zone, has no
     result, and is named with what is not modelled. The Runs of violations are written to the folder `out`.
+
+    With `only_new`, violations that the deployed version has, too, are accepted. So they always are in the default events that
+    follow a change: who checks a change asks what it does.
     """
-    chosen = events or DEFAULT_EVENTS
+    chosen = events or (DEFAULT_EVENTS if problem.old is None else DEFAULT_EVENTS_OF_CHANGE)
     exploration = explore(problem, chosen, limits, executor=executor or InProcess(), progress=progress)
     outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
@@ -60,8 +65,11 @@ def check_manifests(
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }
+    compared = [each for each in outcomes if only_new or not (events or applies_change(each.event))]
+    counterexamples = [each for outcome in compared for each in outcome.counterexamples]
+    inherited = find_inherited(problem, inputs.former_change, counterexamples, limits, executor)
     reporter = _Reporter(
-        subject, inputs, problem, out, Adviser(problem, exploration.outcomes, limits, executor) if suggest else None
+        subject, inputs, problem, inherited, out, Adviser(problem, exploration.outcomes, limits, executor) if suggest else None
     )
     restricted = [restrict(each, inputs.left_out, inputs.stand_ins, inputs.accepted) for each in outcomes]
     return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]
@@ -74,6 +82,7 @@ class _Reporter:
     subject: str
     inputs: Inputs
     problem: Problem
+    inherited: Collection[Identity]
     out: str | None
     adviser: Adviser | None
 
@@ -105,7 +114,10 @@ class _Reporter:
 
     def _reason_to_accept(self, counterexample: Counterexample) -> str | None:
         violation = counterexample.violation
-        return self.inputs.reason_to_accept(violation.property, counterexample.event, _concerned(violation))
+        reason = self.inputs.reason_to_accept(violation.property, counterexample.event, _concerned(violation))
+        if reason is None and counterexample.identity in self.inherited:
+            return REASON
+        return reason
 
     def _accepted(self, violation: Violation, reason: str) -> Json:
         subject = violation.subject and named(violation.subject)

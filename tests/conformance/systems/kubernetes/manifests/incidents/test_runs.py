@@ -91,7 +91,17 @@ def test_each_violation_has_a_run(tmp_path: Path) -> None:
 
 def test_a_run_has_its_invariant_and_the_deployed_version(tmp_path: Path) -> None:
     old = saved(tmp_path, [workload(replicas=1)], "old.yaml")
-    options = "--from", old, "--always", 'few=objects("pods").size() < 3', "--out", tmp_path, "--no-suggestions"
+    options = (
+        "--from",
+        old,
+        "--event",
+        "rollout",
+        "--always",
+        'few=objects("pods").size() < 3',
+        "--out",
+        tmp_path,
+        "--no-suggestions",
+    )
     [result] = explored(tmp_path, [workload(replicas=3)], *options)
     [checked] = results("check", result["counterexample"])
     assert (checked["verdict"], checked["property"]) == ("violated", "few")

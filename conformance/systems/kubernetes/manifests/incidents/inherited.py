@@ -1,0 +1,145 @@
+"""Which violations the deployed version has, too: the same property fails for the same object in the same event.
+
+Only a counterexample of that version excuses a violation, so one whose search did not finish excuses nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
+
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
+from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.workers.executor import Executor
+
+REASON = "the deployed version has it, too"
+OF_GROUPS = (
+    *KINDS,
+    *(
+        "ControllerRevision",
+        "Service",
+        "PodDisruptionBudget",
+        "HorizontalPodAutoscaler",
+        "PersistentVolumeClaim",
+        "ServiceAccount",
+    ),
+)
+"""The kinds whose objects matter only to the groups that have or name them."""
+
+
+def find_inherited(
+    problem: Problem, former_change: Change, counterexamples: Sequence[Counterexample], limits: Limits, executor: Executor | None
+) -> set[Identity]:
+    """Return the violations of a change that its deployed version has, too. There a rollout applies that version again."""
+    inherited: set[Identity] = set()
+    if problem.old is None or not counterexamples:
+        return inherited
+    comparison = _Comparison(problem, replace(problem, objects=problem.old, old=None, change=former_change))
+    with suppress(LimitReached):
+        doubtful = []
+        for each in counterexamples:
+            limits.check()
+            if comparison.is_caused_by_change(each):
+                continue
+            if comparison.is_unchanged(each):
+                inherited.add(each.identity)
+            else:
+                doubtful.append(each)
+        inherited |= comparison.search_deployed(doubtful, limits, executor)
+    return inherited
+
+
+class _Comparison:
+    """The two versions of a change."""
+
+    def __init__(self, problem: Problem, deployed: Problem) -> None:
+        self._problem = problem
+        self._deployed = deployed
+
+    @cached_property
+    def _before(self) -> Cluster:
+        return Cluster(self._deployed)
+
+    @cached_property
+    def _during(self) -> Cluster:
+        return Cluster(self._problem)
+
+    @cached_property
+    def _after(self) -> Cluster:
+        return Cluster(replace(derive_problem(self._problem, "install", is_at_minimum=False), change=self._problem.change))
+
+    def is_caused_by_change(self, counterexample: Counterexample) -> bool:
+        """Return whether the change breaks the objects of a violation in a way that no version has by itself."""
+        inventory, violation = self._during.inventory, counterexample.violation
+        if applies_change(counterexample.event) and violation.subject in (*inventory.reroutings, *inventory.former_selectors):
+            return True
+        missing = self._problem.change.missing
+        for workload in [each for each in inventory.workloads if each.ref in violation.workloads and missing]:
+            claims = [ref_of(inventory.storage.claims[each].object) for each in claims_of(inventory, workload)]
+            if any(each.reference.target in claims for each in missing):
+                return True
+            if any(find_obstacles(missing, workload.ref.namespace, dict(inventory.samples[workload][-1].spec))):
+                return True
+        return False
+
+    def is_unchanged(self, counterexample: Counterexample) -> bool:
+        """Return whether a search of the deployed version would be the same one. An invariant may read any object."""
+        if self._problem.invariants:
+            return self._problem.objects == self._deployed.objects
+        return _describe_search(self._before, counterexample) == _describe_search(self._after, counterexample)
+
+    def search_deployed(self, doubtful: Sequence[Counterexample], limits: Limits, executor: Executor | None) -> set[Identity]:
+        """Return the violations of the deployed groups that these counterexamples concern."""
+        workloads = self._during.inventory.workloads
+        deployed = {each.ref for each in workloads if each.installed}
+        removed = {each.ref for each in workloads if not each.updated}  # One of them may have been renamed.
+        events: dict[frozenset[Ref], list[str]] = {}
+        for event in dict.fromkeys([each.event for each in doubtful]):
+            members = {ref for each in doubtful if each.event == event for ref in each.group}
+            if only := members & deployed | removed:
+                events.setdefault(frozenset(only), []).append(event)
+        found: set[Identity] = set()
+        for refs, some in events.items():
+            for outcome in explore(self._deployed, some, limits, executor=executor, only=refs).outcomes:
+                found.update([each.identity for each in outcome.counterexamples])
+        return found & {each.identity for each in doubtful}
+
+
+def _describe_search(cluster: Cluster, counterexample: Counterexample) -> object:
+    """Return all that the search for a counterexample has read of a version."""
+    inventory, stages = cluster.inventory, parse_event(counterexample.event)
+    groups = [group for group in cluster.relations.groups(stages) if any(each.ref in counterexample.group for each in group)]
+    workloads = [each for group in groups for each in group]
+    group = cluster.relations.group(workloads, stages)
+    claims = [inventory.storage.claims[number].object for each in workloads for number in claims_of(inventory, each)]
+    refs = {*[each.ref for each in workloads], *map(ref_of, (*group.services, *group.budgets, *claims))}
+    own = {ref_of(each): each.get("spec") for each in inventory.objects if ref_of(each) in refs}
+    scaling = {each.ref: (each.limits, each.reset, len(each.pods)) for each in workloads}
+    annotations = {each.ref: _get_own_annotations(each.versions[0]) for each in workloads}
+    environment = _select_environment(inventory.objects, {each.ref.namespace for each in workloads})
+    return own, scaling, annotations, group.limited, group.shared, environment
+
+
+def _get_own_annotations(value: Json) -> Json:
+    return {name: text for name, text in (value["metadata"].get("annotations") or {}).items() if name.startswith("kubeproof.io/")}
+
+
+def _select_environment(objects: Iterable[Json], namespaces: Collection[str]) -> dict[Ref, Json]:
+    """Return the objects that may matter to any pod of some namespaces, without the labels that charts change in each release."""
+    selected = {}
+    for each in objects:
+        ref = ref_of(each)
+        if ref.kind not in OF_GROUPS and ref.namespace in ("", *namespaces):
+            selected[ref] = each if not ref.namespace else {name: part for name, part in each.items() if name != "metadata"}
+    return selected
