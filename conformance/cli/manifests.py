@@ -45,6 +45,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every converged state. Repeatable.")
 @click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
+@click.option("--strict", is_flag=True, help="A loss that no placement avoids is a violation, not a note.")
 @click.option(
     "--forbid",
     multiple=True,

@@ -53,7 +53,7 @@ def find(snapshot: Snapshot, claims: Iterable[ObjectInfo], node: NodeInfo) -> Fo
 
 def is_near(volume: ObjectInfo, node: NodeInfo) -> bool:
     """Whether the node can reach the volume."""
-    terms = _node_terms(volume)
+    terms = node_terms(volume)
     return terms is None or any(term.labels.matches(node.labels) for term in terms)
 
 
@@ -145,7 +145,7 @@ def _volume_selector(claim: ObjectInfo) -> Selector:
 
 
 @remembered
-def _node_terms(volume: ObjectInfo) -> tuple[Term, ...] | None:
+def node_terms(volume: ObjectInfo) -> tuple[Term, ...] | None:
     """The terms of the volume's node affinity. Its fields do not count."""
     required = (volume.spec.get("nodeAffinity") or {}).get("required")
     return terms_of(required["nodeSelectorTerms"]) if required else None

@@ -150,6 +150,7 @@ def _check_application(
         inputs.old,
         tuple(each.resolved(READABLE) for each in invariants),
         single_replicas=settings.single_replicas,
+        strict=settings.strict,
         scores=settings.scores,
         seed=settings.seed,
         change=inputs.change,

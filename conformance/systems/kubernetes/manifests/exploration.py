@@ -163,6 +163,7 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
         tuple(dict.fromkeys([*first.reasons, *other.reasons])),
         first.states + other.states,
         first.seconds + other.seconds,
+        tuple(dict.fromkeys([*first.losses, *other.losses])),
     )
 
 
@@ -283,7 +284,8 @@ class _Plan:
         notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
         counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
         states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
-        return Outcome(event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds)
+        losses = dict.fromkeys([loss for each in apart.values() for loss in each.losses])
+        return Outcome(event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses))
 
     def _judged(
         self, apart: dict[Task, Examination], together: Examination | None

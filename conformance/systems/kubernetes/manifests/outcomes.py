@@ -145,6 +145,15 @@ class Note(NamedTuple):
     text: str
 
 
+class Loss(NamedTuple):
+    """A property that a failure breaks for one object, wherever the pods are."""
+
+    property: str
+    subject: Ref
+    reason: str
+    """A sentence about the subject, without its name."""
+
+
 @dataclass(frozen=True, slots=True)
 class Outcome:
     """What one event can do."""
@@ -159,6 +168,8 @@ class Outcome:
     """Why properties are unknown, or why there are none."""
     states: int = 0
     seconds: float = 0.0
+    losses: tuple[Loss, ...] = ()
+    """Unless the problem is strict, `properties` only say whether anything worse can happen."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,3 +56,5 @@ class Problem:
     change: Change = Change()
     forbidden: tuple[str, ...] = ()
     """The hazards of traffic.py that are violations, and not notes."""
+    strict: bool = False
+    """Whether a loss that no placement avoids is a violation."""

@@ -9,6 +9,12 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, template_of
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.losses import (
+    find_failures,
+    find_floors,
+    find_lost_claims,
+    find_tied_claims,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Violation
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import objects_of
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
@@ -87,6 +93,8 @@ class Judge:
         self._world, self._reconciling, self._group = world, reconciling, world.group
         self._ready, self._broken = Memo(self._ready_on), Memo(self._broken_promises)
         self._invariants = world.inventory.problem.invariants
+        self._is_strict = world.inventory.problem.strict
+        self._tied = [find_tied_claims(world.scope, each) for each in world.group.workloads]
         self._always = [each for each in self._invariants if not each.is_eventual]
 
     def begin(self, state: State, stage: Stage) -> State:
@@ -98,6 +106,8 @@ class Judge:
         statuses = enumerate(world.budgets.statuses(state))
         budgets = {number: each.desired for number, each in statuses if healthy[number] >= max(1, each.desired)}
         covered = Counter([number for template, _ in pods for number in template.budgets])
+        # A budget protects the only pod from evictions. No placement protects it from a failure.
+        budgets_protect = self._is_strict or not find_failures([stage])
         promised: list[int] = []
         single: list[int] = []
         for number in range(len(group.services)):
@@ -107,13 +117,14 @@ class Judge:
             if any(is_ready for _, is_ready in own):
                 if all(each.needs.is_leader_only for each, _ in own):  # Such a Service has one ready pod at most.
                     own = [each for each in own if each[1]]
-                is_protected = any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
+                is_protected = budgets_protect and any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
                 # An outage that the change itself causes is no matter of replicas.
                 is_protected |= bool(stage.versions) and ref_of(group.services[number]) in world.inventory.reroutings
                 has_several = len(own) > 1 or ref_of(group.services[number]) in group.shared
                 (promised if has_several or is_protected or world.inventory.problem.single_replicas else single).append(number)
         carried = self._carry_budgets(state, [each for each, is_ready in pods if is_ready], budgets) if stage.versions else ()
-        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried)
+        floors = find_floors(world, state, stage, budgets)
+        promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors))
         is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
         return state._replace(agenda=agenda_of(world, stage), promise=promise, is_pruned=is_pruned, is_installed=True)
 
@@ -155,7 +166,7 @@ class Judge:
             problems = {
                 "rollout_ends": self._unfinished(state, number, own, rejection) if ends_rollout else "",
                 "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
-                "pods_placed": f"a pod of {ref} is rejected: {rejection}" if rejection else self._unplaced(state, ref, own),
+                "pods_placed": f"a pod of {ref} is rejected: {rejection}" if rejection else self._unplaced(state, number, own),
                 "pods_ready": self._unready(state, ref, own),
                 "spread_kept": self._skewed(state, ref, own, pods),
             }
@@ -185,9 +196,10 @@ class Judge:
                     message += f" with a port named {listed([each['targetPort'] for each in rerouting.ports])}"
                 broken.append(Violation(name, ref, (), message))
         first = len(group.services)
+        floors = {} if self._is_strict else dict(promise.floors)
         for offset, budgets in ((first, promise.budgets), (first + len(group.budgets), promise.carried_budgets)):
             for number, required in budgets:
-                if (healthy := ready(offset + number)) < required:
+                if (healthy := ready(offset + number)) < floors.get(number, required):
                     ref = ref_of(group.budgets[number])
                     message = f"{ref} requires {counted(required, 'ready pod')} and has {healthy}"
                     broken.append(Violation("budget_kept", ref, (), message + " for its new selector" * (offset > first)))
@@ -224,7 +236,19 @@ class Judge:
             return f"the rollout of {ref} stops with {new} of {counted(wanted, 'pod')} new and available"
         return f"the rollout of {ref} stops with {len(living)} pods instead of {replicas}" if len(living) > replicas else ""
 
-    def _unplaced(self, state: State, ref: Ref, pods: Pods) -> str:
+    def _unplaced(self, state: State, number: int, pods: Pods) -> str:
+        """What keeps a pod from running. Pods that are lost with their volumes come last, and only in a strict problem."""
+        world, ref = self._world, self._group.workloads[number].ref
+        claims = find_lost_claims(world, state, self._tied[number])
+        lost = [(pod, place) for pod, place in pods if not claims.isdisjoint(world.templates.of(pod).claims)] if claims else []
+        problem = self._waiting(state, ref, [each for each in pods if each not in lost])
+        if problem or not lost or not self._is_strict:
+            return problem
+        # A StatefulSet creates no replacement while the old pod exists.
+        node = world.topology.names[lost[0][1]]
+        return self._waiting(state, ref, lost) or f"a pod of {ref} is not replaced: it stays on the dead node {node}"
+
+    def _waiting(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         for pod, place in pods:
             phase, is_dead = pod & PHASE, world.hosts.phase(state, place) >= DEAD

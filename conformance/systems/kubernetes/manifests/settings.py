@@ -27,6 +27,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     namespace: Text | None = None
     single_replicas: bool = False
     forbid: list[str] = []
+    strict: bool = False
     scores: Literal["even", "any"] = "even"
     seed: int = 0
     ignore_unknown_fields: bool = False

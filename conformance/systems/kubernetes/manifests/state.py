@@ -95,6 +95,8 @@ class Promise(NamedTuple):
     """Each with the number of healthy pods that it requires."""
     carried_budgets: tuple[tuple[int, int], ...] = ()
     """The same for those that only their former selectors meet. Old pods count for them until new ones take their place."""
+    floors: tuple[tuple[int, int], ...] = ()
+    """The budgets that no placement keeps, each with the number of healthy pods that the best one leaves it."""
 
 
 class State(NamedTuple):
@@ -181,6 +183,11 @@ class Hosts:
         pods += [(pod, NOWHERE) for pod in state.waiting]
         pods.sort()
         return pods
+
+    def ready_pods(self, state: State) -> list[tuple[int, int]]:
+        """The ready pods on live nodes, with their places."""
+        ready = [(pod, place) for pod, place in self.pods(state) if pod & PHASE in (READY, AVAILABLE)]
+        return [(pod, place) for pod, place in ready if self.phase(state, place) < DEAD]
 
     def phase(self, state: State, place: int) -> int:
         """The phase of a node; UP for pods without one."""

@@ -59,9 +59,10 @@ def check_manifests(
     outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     chart = inputs.application.chart if inputs.application else None
+    notes = [note for each in outcomes for note in _list_notes(each, problem)]
     basis = {
         "chart": {"folder": chart.folder, "values": [*chart.values]} if chart else None,
-        "notes": _remarks(dict.fromkeys(note for each in (*outcomes, exploration) for note in each.notes)),
+        "notes": _remarks(dict.fromkeys([*notes, *exploration.notes])),
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }
@@ -154,17 +155,26 @@ class _Reporter:
         return str(self.inputs.origins.get(ref) or named(ref))
 
 
+def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
+    losses = () if problem.strict else outcome.losses
+    return [*[Note(each.subject, f"{each.subject} {each.reason}") for each in losses], *outcome.notes]
+
+
 def _concerned(violation: Violation) -> list[Ref]:
     return [*dict.fromkeys([*violation.workloads, *filter(None, [violation.subject])])]
 
 
 def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) -> tuple[dict[str, Verdict], dict[str, str]]:
-    """Return the verdicts of the properties, and the reasons of those without one. An accepted violation is no `holds`."""
+    """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
     properties, not_judged = dict(outcome.properties), {}
     for each in accepted:
         if all(each["property"] != other["property"] for other in violations):
             properties.pop(each["property"], None)
             not_judged[each["property"]] = f"its violation is accepted: {each['reason']}"
+    for loss in outcome.losses:
+        if properties.get(loss.property) is Verdict.HOLDS:
+            del properties[loss.property]
+            not_judged[loss.property] = "it fails only by losses that no placement avoids: see the notes, or give --strict"
     unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 

@@ -144,7 +144,10 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
 def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
     invariants = [Invariant(each.name, each.expression, each.when == "eventually", "options") for each in options.invariants]
     resolved = tuple(each.resolved(READABLE) for each in invariants)
-    return Problem(tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores, change=options.change)
+    # Every violation is one of the strict problem, too.
+    return Problem(
+        tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores, change=options.change, strict=True
+    )
 
 
 def _events(counterexample: Counterexample) -> Iterator[Event]:

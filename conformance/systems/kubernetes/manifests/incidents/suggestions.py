@@ -113,6 +113,8 @@ class Adviser:
                 after = self._outcome(changes, group, event, others if is_likely or event in others else ())
             except InvalidInput:  # the API server rejects the change
                 return False
+            if event == counterexample.event and _is_excused(counterexample, self._asked[event], after):
+                return False
             if not after.counterexamples and Verdict.UNKNOWN not in after.properties.values():
                 if event == counterexample.event and not _is_mended(counterexample, after, changes):
                     return False
@@ -202,6 +204,13 @@ def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Change
     if violation.property == "pods_ready" or (violation.property, counterexample.event) == ("rollout_ends", "install"):
         return True
     return violation.property in outcome.properties or (violation.property == "spread_kept" and violation.subject in changes)
+
+
+def _is_excused(counterexample: Counterexample, before: Outcome, after: Outcome) -> bool:
+    """Return whether a change has only made the violation unavoidable, as a fourth replica in three zones does."""
+    violation = counterexample.violation
+    new = [(each.property, each.subject) for each in after.losses if each not in before.losses]
+    return (violation.property, violation.subject) in new
 
 
 def _identity(counterexample: Counterexample) -> tuple[str, str, Ref | None]:

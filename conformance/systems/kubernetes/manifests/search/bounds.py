@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
 from kubeproof.conformance.systems.kubernetes.manifests.events import FAULTS, INSTALLED
+from kubeproof.conformance.systems.kubernetes.manifests.losses import count_survivors, find_tied_claims
 from kubeproof.conformance.systems.kubernetes.manifests.search.replicas import (
     Generation,
     Installation,
@@ -128,7 +129,10 @@ class Bounds:
     def promise(self) -> Promise:
         """What is true after the installation."""
         budgets = [(number, each.desired) for number, each in self._budgets.items() if each.desired <= self._replicas]
-        return Promise(self._template.services, (), tuple(budgets))
+        scope = self._world.scope
+        floor = count_survivors(scope, scope.stages[-1], self._replicas)
+        floors = [(number, floor) for number, required in budgets if floor < required]
+        return Promise(self._template.services, (), tuple(budgets), floors=tuple(floors))
 
     def find_suspects(self) -> Iterator[Finding]:
         """Yield all that no argument clears."""
@@ -136,10 +140,12 @@ class Bounds:
         ref = group.workloads[0].ref
         if self.promise.services and self._may_lose(self._replicas - 1):
             yield from [("available", ref_of(group.services[number])) for number in self.promise.services]
+        is_strict = self._world.inventory.problem.strict
+        floors = {} if is_strict else dict(self.promise.floors)
         for number, required in self.promise.budgets:
-            if self._may_lose(self._replicas - required):
+            if self._may_lose(self._replicas - floors.get(number, required)):
                 yield "budget_kept", ref_of(group.budgets[number])
-        if not self._is_replaced:
+        if not self._is_replaced or (is_strict and find_tied_claims(self._world.scope, group.workloads[0])):
             yield "pods_placed", ref
             if self._event == "rollout":
                 yield "rollout_ends", ref

@@ -16,7 +16,8 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import REPLICAS_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
+from kubeproof.conformance.systems.kubernetes.manifests.losses import list_losses
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Loss
 from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, applicable
 from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import find_bounds
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import Finding, Search
@@ -42,6 +43,7 @@ class Examination:
     counterexamples: tuple[Counterexample, ...] = ()
     outages: tuple[Ref, ...] = ()
     """The Services with a single replica that can lose it."""
+    losses: tuple[Loss, ...] = ()
     unfinished: frozenset[str] = frozenset()
     """The properties that more effort might decide."""
     crowded: frozenset[str] = frozenset()
@@ -123,6 +125,7 @@ class _Examiner:
             checked,
             tuple(counterexamples),
             tuple(outages),
+            tuple(list_losses(self._scope, self._promises or self._get_promises())),
             (frozenset() if is_finished else open_) | untold,
             crowded,
             doubts.is_entangled,
@@ -131,6 +134,9 @@ class _Examiner:
             process_time() - self._began,
             frozenset() if doubts.is_entangled or doubts.has_untried_victims else frozenset(self._kept),
         )
+
+    def _get_promises(self) -> list[Promise]:
+        return [promise for each in self._searches for promise in each.findings.promises]
 
     def _is_reported(self, finding: Finding) -> bool:
         if self._focus:

@@ -51,7 +51,7 @@ def random_problem(random, replicas):
     local = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "local"}, "provisioner": "local"}
     workload = b.workload("web", replicas, kind, 1, random_rules(random), **spec)
     objects = (*nodes, local, workload, b.service("web"), *random.sample(budgets, random.choice([0, 1, 1])))
-    return Problem(objects, scores=random.choice(["even", "even", "any"]))
+    return Problem(objects, scores=random.choice(["even", "even", "any"]), strict=random.random() < 0.5)
 
 
 def find_suspects(problem, event):
@@ -100,10 +100,17 @@ def test_an_ordered_stateful_set_can_wait_for_a_zone_that_it_has_to_refill_first
 )
 def test_each_default_event_is_decided_for_many_replicas(kind, rules, budget, expected):
     budgets = [b.budget("web", maxUnavailable=budget)] if budget else []
-    problem = Problem((*b.nodes(6), b.workload("web", 20, kind, pod=rules), b.service("web"), *budgets))
+    problem = Problem((*b.nodes(6), b.workload("web", 20, kind, pod=rules), b.service("web"), *budgets), strict=True)
     for outcome in explore(problem, effort=100_000).outcomes:
         failed = {name for name, verdict in outcome.properties.items() if verdict != "holds"}
         assert (failed, outcome.reasons) == (expected.get(outcome.event, set()), ()), outcome.event
         for found in outcome.counterexamples:
             keys = [step.key for step in found.steps]
             assert walk(problem, found.event, found.group, keys, found.violation.property, found.violation.subject)
+
+
+def test_bounds_tell_an_unavoidable_loss_from_a_greater_one():
+    objects = (*b.nodes(6), b.workload("web", 20), b.budget("web", maxUnavailable=1))
+    [even] = explore(Problem(objects), ["zone_loss"], effort=100_000).outcomes
+    assert (even.counterexamples, even.reasons, [each.property for each in even.losses]) == ((), (), ["budget_kept"])
+    assert find_suspects(Problem(objects, scores="any"), "zone_loss")

@@ -1,0 +1,98 @@
+"""What a failure takes away wherever the pods are. Such a loss is a note, and a violation only with --strict.
+
+Whatever a failure takes beyond that is still a violation, so a note hides nothing that another placement would avoid.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from math import ceil
+
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss
+from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
+from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
+from kubeproof.impl.scheduler.framework import ObjectInfo
+from kubeproof.impl.scheduler.plugins.volume_matching import node_terms
+
+DOMAINS = {"node_loss": "node", "zone_loss": "zone"}
+DOMAINS_MIN = 3
+"""No majority survives the loss of any one of two zones. A third zone is the known fix, so its lack excuses nothing."""
+REPLICATED = ("Deployment", "StatefulSet", "ReplicaSet")
+
+
+def find_failures(stages: Iterable[Stage]) -> list[str]:
+    """Return what fails in some stages: "node" or "zone" for each failure."""
+    return [DOMAINS[event] for stage in stages for event in stage.events if event in DOMAINS]
+
+
+def count_survivors(scope: Scope, stage: Stage, pods: int) -> int:
+    """Return how many of some pods the best placement saves. Of n pods in d domains, one domain has at least ceil(n / d)."""
+    for domain in find_failures([stage]):
+        domains = {_get_domain(node, domain) for node in scope.inventory.nodes} - {None}
+        pods -= ceil(pods / max(DOMAINS_MIN, len(domains)))
+    return pods
+
+
+def find_floors(world: World, state: State, stage: Stage, budgets: Mapping[int, int]) -> Iterator[tuple[int, int]]:
+    """Yield each budget that no placement keeps in a stage, with the healthy pods that the best one leaves it."""
+    failures = find_failures([stage])
+    for number, required in budgets.items() if failures else ():
+        pods = [(world.templates.of(pod), place) for pod, place in world.hosts.ready_pods(state)]
+        pods = [(template, place) for template, place in pods if number in template.budgets]
+        floor = count_survivors(world.scope, stage, len(pods))
+        if all(world.group.workloads[template.workload].ref.kind == "DaemonSet" for template, _ in pods):
+            # The pods of a DaemonSet have only one placement, which is as uneven as the zones are.
+            crowds = Counter([_get_domain(world.topology.nodes[place], failures[0]) for _, place in pods])
+            floor = min(floor, len(pods) - max(crowds.values()))
+        if floor < required:
+            yield number, floor
+
+
+def find_tied_claims(scope: Scope, workload: Workload) -> set[int]:
+    """Return the claims of a workload that no other node can use once their node or zone has failed."""
+    failures = find_failures(scope.stages)
+    if not failures or workload.ref.kind not in REPLICATED or not workload.replicas(scope.stages):
+        return set()
+    return {number for number in claims_of(scope.inventory, workload) if _is_tied(scope, number, failures)}
+
+
+def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
+    """Return those of some tied claims that a pod on a dead node has. Such a pod never terminates."""
+    dead = [pod for pod, place in world.hosts.pods(state) if world.hosts.phase(state, place) >= DEAD] if tied else []
+    return tied.intersection([claim for pod in dead for claim in world.templates.of(pod).claims])
+
+
+def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
+    """Yield the losses of a group whose stages begin with these promises."""
+    domain = "zone" if "zone" in find_failures(scope.stages) else "node"
+    for number in sorted({number for promise in promises for number, _ in promise.floors}):
+        reason = f"allows fewer disruptions than the loss of one {domain} causes, wherever its pods are"
+        yield Loss("budget_kept", ref_of(scope.group.budgets[number]), reason)
+    for workload in scope.group.workloads:
+        if not workload.is_load and find_tied_claims(scope, workload):
+            reason = "loses a pod together with its volume if their node or zone fails: no other pod can take over the volume"
+            yield Loss("pods_placed", workload.ref, reason)
+
+
+def _is_tied(scope: Scope, number: int, failures: Sequence[str]) -> bool:
+    storage = scope.inventory.storage
+    claim = storage.claims[number]
+    if claim.is_attached or claim.reach == "node" or claim.reach in failures:
+        return True
+    volume = storage.volumes.get(claim.object["spec"].get("volumeName", ""))
+    terms = node_terms(ObjectInfo(volume)) if volume else None
+    if not terms:
+        return False
+    near = [node for node in scope.inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)]
+    return any(len({_get_domain(node, domain) for node in near}) == 1 for domain in failures)
+
+
+def _get_domain(node: Json, domain: str) -> str | None:
+    name: str | None = node["metadata"]["labels"].get(ZONE) if domain == "zone" else node["metadata"]["name"]
+    return name
