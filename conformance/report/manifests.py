@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, cast
@@ -68,11 +69,14 @@ def _incidents(violations: Sequence[Item], verbose: bool) -> Iterator[str]:
     for each in violations:
         workload = next((place["what"] for place in each["places"]), None)
         incidents.setdefault((workload, *[step["sentence"] for step in each["steps"]]), []).append(each)
+    groups: dict[object, list[list[Item]]] = {}
+    for key, alike in incidents.items():
+        groups.setdefault(key if verbose else _generalize(alike), []).append(alike)
     told: list[str] = []
-    for number, alike in enumerate(incidents.values()):
+    for number, (alike, *others) in enumerate(groups.values()):
         first = alike[0]
         if not verbose and number - len(told) == SUMMARIES_MAX:
-            yield f"{counted(len(incidents) - number, 'more incident')}: --verbose and --report FILE show all"
+            yield f"{counted(sum(map(len, [*groups.values()][number:])), 'more incident')}: --verbose and --report FILE show all"
             return
         yield from (f"{each['property']}: {each['message']}" for each in alike)
         is_told = verbose or (len(told) < REPORTS_MAX and first["property"] not in told)
@@ -82,7 +86,22 @@ def _incidents(violations: Sequence[Item], verbose: bool) -> Iterator[str]:
         body += (
             [f"replay: kubeproof replay {shlex.quote(first['counterexample'])}"] if is_told and first["counterexample"] else []
         )
+        if others:
+            places = [_place(each[0]["places"][0]) if each[0]["places"] else each[0]["object"] for each in others]
+            more = [f"{len(places) - REMARKS_MAX} more with --verbose"] if len(places) > REMARKS_MAX else []
+            body += ["likewise:", *[f"  {each}" for each in places[:REMARKS_MAX] + more]]
         yield from (f"  {line}" for line in body)
+
+
+def _generalize(incident: Sequence[Item]) -> frozenset[tuple[str, str]]:
+    """Return what an incident says and advises, without the names of its objects and without numbers."""
+    found = set()
+    for each in incident:
+        text = "; ".join([each["message"], *_advice([each], is_told=False)])
+        for name in filter(None, [each["object"], *[place["what"] for place in each["places"]]]):
+            text = re.sub(rf"{re.escape(name)}(?![\w.-])", "", text)
+        found.add((each["property"], re.sub(r"\d+( ready)?( pods?)?", "", text)))
+    return frozenset(found)
 
 
 def _story(violation: Item, verbose: bool) -> list[str]:
@@ -94,10 +113,8 @@ def _story(violation: Item, verbose: bool) -> list[str]:
 
 def _advice(violations: Sequence[Item], is_told: bool) -> list[str]:
     texts = [*dict.fromkeys(_with_drawback(each) for violation in violations for each in violation["suggestions"])]
-    if not texts and violations[0]["suggestions_complete"]:
-        return ["fix: none of the small changes that were explored holds"] if is_told else []
-    if not texts and is_told and violations[0]["suggestions_complete"] is False:
-        return ["fix: none was found before a limit stopped the search for one"]
+    if not texts and (reason := violations[0].get("why_no_suggestion")):
+        return [f"no fix: {reason}"]
     return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts[: None if is_told else 1])]
 
 

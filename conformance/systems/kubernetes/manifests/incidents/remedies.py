@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import count
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import limits_of
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import find_selected, narrow_selector
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
@@ -18,6 +19,10 @@ from kubeproof.impl.apiserver.patches.merge import merged
 
 BUDGET = "PodDisruptionBudget"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+SCALED = ("Deployment", "StatefulSet", "ReplicaSet")
+PRIORITY_STEP = 1000
+PRIORITY_MAX = 1_000_000_000
+"""Higher priorities are reserved for the classes of the system."""
 WORKLOADS_MAX = 3
 """Changes are tried for this many of the workloads that a violation concerns."""
 _QUOTA = re.compile(r"exceeded quota: (\S+), requested: (\S+), used: (\S+), limited")
@@ -97,7 +102,14 @@ class _Case:
                 yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOSTNAME: node}})
                 what, drawback = f"remove nodeName from {named(ref)}", "its pods may run on any node"
                 yield self._pod_patch(ref, what, {"nodeName": None}, drawback)
-            if "anti-affinity" in messages or "free ports" in messages or "Insufficient" in messages:
+            is_full = "Insufficient" in messages or "Too many pods" in messages
+            if is_full:
+                yield from self._higher_priority(ref)
+            if "PersistentVolume's node affinity" in messages:
+                if "anti-affinity" in messages:  # Two pods may have their volumes in a zone that has no node to spare.
+                    yield from self._spread(ref, ZONE)
+                yield self._new_node_in_each_zone()
+            if is_full or "anti-affinity" in messages or "free ports" in messages:
                 yield self._new_node()
             if "anti-affinity" in messages:
                 yield from self._soft_anti_affinity(ref)
@@ -115,11 +127,12 @@ class _Case:
     # ---- replicas and budgets
 
     def _more_replicas(self, ref: Ref) -> Iterator[Remedy]:
-        if ref.kind not in ("Deployment", "StatefulSet", "ReplicaSet"):
+        if ref.kind not in SCALED:
             return
         written = self._spec(ref).get("replicas", 1)
         limits = limits_of(self.objects.values()).get(ref)
-        replicas = (max(1, limits[0]) if limits and self.counterexample.is_at_minimum else written) + 1
+        is_scaled_down = self.counterexample.is_at_minimum or "scale" in self.counterexample.event
+        replicas = (max(1, limits[0]) if limits and is_scaled_down else written) + 1
         changed = {ref: self._patched(ref, {"replicas": replicas})} if replicas > written else {}
         for scaler in self._all("HorizontalPodAutoscaler", ref.namespace):
             spec = self._spec(scaler)
@@ -146,11 +159,12 @@ class _Case:
         pod = next((pod for pod in self.last.pods if pod.name == name), None)
         if len(budgets) > 1:  # the API server evicts no pod that has two budgets, whatever they allow
             for budget in budgets:
-                yield from self._narrower(budget, pod.workload if pod else None)
+                yield from self._narrower(budget, [pod.workload] if pod else [])
             for budget in budgets:
                 yield Remedy(f"delete {named(budget)}", {budget: None}, "only the other budgets protect its pods")
             return
         for budget in budgets:
+            yield from self._without_unscaled(budget)
             if pod and pod.phase != "ready":
                 what = f"set unhealthyPodEvictionPolicy: AlwaysAllow in {named(budget)}"
                 yield Remedy(what, {budget: self._patched(budget, {"unhealthyPodEvictionPolicy": "AlwaysAllow"})})
@@ -158,18 +172,24 @@ class _Case:
                 yield from self._more_replicas(pod.workload)
             yield from self._one_disruption(budget)
 
-    def _narrower(self, budget: Ref, without: Ref | None) -> Iterator[Remedy]:
-        """Let a budget select only the one other workload that it has."""
-        selector = selector_of(self._spec(budget).get("selector"))
-        others = [
-            ref
-            for ref in self.counterexample.group
-            if ref != without and ref.namespace == budget.namespace and "template" in self.objects.get(ref, {}).get("spec", {})
-            if selector.matches(self._spec(ref)["template"].get("metadata", {}).get("labels", {}))
-        ]
-        if len(others) == 1:
-            value = self.objects[budget] | {"spec": self._spec(budget) | {"selector": self._spec(others[0])["selector"]}}
-            yield Remedy(f"let {named(budget)} select only the pods of {named(others[0])}", {budget: value})
+    def _narrower(self, budget: Ref, excluded: Sequence[Ref]) -> Iterator[Remedy]:
+        selected = find_selected(budget, self.objects)
+        if selector := narrow_selector(self._spec(budget).get("selector") or {}, selected, excluded):
+            kept = some([named(ref) for ref in selected if ref not in excluded])
+            what = f"let {named(budget)} select only the pods of {kept}"
+            yield Remedy(what, {budget: self._patched(budget, {"selector": selector})})
+
+    def _without_unscaled(self, budget: Ref) -> Iterator[Remedy]:
+        """A budget allows no eviction if it needs the scale of a workload that has none. A whole minAvailable needs none."""
+        selected = find_selected(budget, self.objects)
+        unscaled = [ref for ref in selected if ref.kind not in SCALED]
+        yield from self._narrower(budget, unscaled)
+        if unscaled and not isinstance(self._spec(budget).get("minAvailable"), int):
+            least = sum(self._spec(ref).get("replicas", 1) for ref in selected if ref.kind in SCALED) - 1
+            if least > 0:
+                value = self._patched(budget, {"minAvailable": least, "maxUnavailable": None})
+                what = f"set minAvailable: {least} in {named(budget)}"
+                yield Remedy(what, {budget: value}, f"it also counts the pods of {some([*map(named, unscaled)])}")
 
     def _one_disruption(self, budget: Ref) -> Iterator[Remedy]:
         if self._spec(budget).get("maxUnavailable") != 1:
@@ -222,6 +242,18 @@ class _Case:
                     yield Remedy(what, {priority: value}, "its pods then wait for capacity")
             yield self._new_node()
 
+    def _higher_priority(self, ref: Ref) -> Iterator[Remedy]:
+        """Let a pod preempt others. That helps a pod that needs one certain node, if its victims fit elsewhere."""
+        classes = self._all("PriorityClass", "")
+        priorities = [self.objects[each]["value"] for each in classes if self.objects[each]["value"] < PRIORITY_MAX]
+        priority = min(max([0, *priorities]) + PRIORITY_STEP, PRIORITY_MAX)
+        taken = [each.name for each in classes]
+        name = self._unused(ref.name, taken) if ref.name in taken else ref.name
+        new = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": priority}
+        changed = self._patched(ref, {"template": {"spec": {"priorityClassName": name}}})
+        what = f"give {named(ref)} a priority class with the value {priority}, so that its pods preempt others"
+        yield Remedy(what, {Ref("PriorityClass", "", name): new, ref: changed})
+
     # ---- placement
 
     def _spread(self, ref: Ref, key: str) -> Iterator[Remedy]:
@@ -265,21 +297,25 @@ class _Case:
             yield self._pod_patch(ref, f"make the anti-affinity of {named(ref)} preferred", change, "two pods may share a node")
 
     def _new_node(self) -> Remedy:
-        return Remedy("add a node to the cluster", self._copies(1, {}))
+        return Remedy("add a node to the cluster", self._copies([{}]))
+
+    def _new_node_in_each_zone(self) -> Remedy:
+        zones = sorted({node.zone for node in self.last.nodes if node.zone})
+        return Remedy("add a node to each zone of the cluster", self._copies([{ZONE: zone} for zone in zones]))
 
     def _new_zone(self) -> Remedy:
         """Add two nodes, since a pod with a zonal volume needs a second one when the first is drained."""
         zone = self._unused("zone", {node.zone for node in self.last.nodes})
-        return Remedy("add a zone with two nodes to the cluster", self._copies(2, {ZONE: zone}))
+        return Remedy("add a zone with two nodes to the cluster", self._copies([{ZONE: zone}] * 2))
 
-    def _copies(self, number: int, labels: Json) -> dict[Ref, Json]:
-        """Return new nodes like one that runs a concerned pod."""
+    def _copies(self, changes: Sequence[Json]) -> dict[Ref, Json]:
+        """Return a new node for each change of labels, like one that runs a concerned pod."""
         nodes = self._all("Node", "")
         used = [Ref("Node", "", pod.node) for pod in self.last.pods if pod.workload in self.workloads]
         # Violations that choose the same node share the exploration of the whole cluster with it.
         model = self.objects[max((each for each in used if each in self.objects), default=nodes[-1])]
         copies: dict[Ref, Json] = {}
-        for _ in range(number):
+        for labels in changes:
             name = self._unused("node", [each.name for each in (*nodes, *copies)])
             metadata = {"name": name, "labels": model["metadata"].get("labels", {}) | labels | {HOSTNAME: name}}
             copies[Ref("Node", "", name)] = model | {"metadata": metadata}

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Adviser
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
@@ -133,9 +133,8 @@ class _Reporter:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 runs.write(file, source, problem, counterexample, places)
-        suggestions, is_complete = self.adviser.suggest(counterexample, self._where) if self.adviser else ([], None)
-        advice = {"suggestions": suggestions, "suggestions_complete": is_complete}
-        return {**incident(counterexample, places), "counterexample": run, **advice}
+        advice = self.adviser.suggest(counterexample, self._where) if self.adviser else Advice([])
+        return {**incident(counterexample, places), "counterexample": run, **advice._asdict()}
 
     def _file_name(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""

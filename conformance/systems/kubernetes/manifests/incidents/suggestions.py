@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from heapq import heappop, heappush
 from itertools import count
-from typing import Any
+from typing import Any, NamedTuple
 
 import yaml
 
@@ -22,12 +22,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EV
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
 from kubeproof.conformance.workers.executor import Executor
 
 SUGGESTIONS_MAX = 2
@@ -47,6 +49,16 @@ EFFORT = 200_000
 Changes = Mapping[Ref, Json | None]
 
 
+class Advice(NamedTuple):
+    """The fields of a violation that say what to do about it."""
+
+    suggestions: list[Json]
+    """Those that keep the guarantee come first."""
+    suggestions_complete: bool | None = None
+    """Whether the search for them has ended by itself. None if there was no search."""
+    why_no_suggestion: str | None = None
+
+
 class Adviser:
     """Finds suggestions for the violations of one problem. What it has explored for one serves the others."""
 
@@ -59,20 +71,34 @@ class Adviser:
         self._outcomes: dict[tuple[str, tuple[Ref, ...], str], Outcome] = {}
         self._states = 0
 
-    def suggest(self, counterexample: Counterexample, place_of: Callable[[Ref], str]) -> tuple[list[Json], bool]:
-        """Return suggestions, those that keep the guarantee first, and whether the search for them has ended by itself."""
-        found, is_complete = [], True
+    def suggest(self, counterexample: Counterexample, place_of: Callable[[Ref], str]) -> Advice:
+        """Return what to change, or why nothing was found."""
+        found: list[Json] = []
+        failures: list[str] = []
         try:
-            for chosen in self._working(counterexample):
+            for chosen in self._working(counterexample, failures):
                 found.append(self._described(counterexample, chosen, place_of))
                 if len(found) == SUGGESTIONS_MAX or self._states > ALTERNATIVES_STATES_MAX:
                     break
-        except LimitReached:
-            is_complete = False
-        return sorted(found, key=lambda each: not each["keeps_guarantee"]), is_complete
+        except LimitReached as limit:
+            is_complete, reason = False, f"the search for one was stopped ({limit}); check this workload alone"
+        else:
+            is_complete, reason = True, self._explain_none(counterexample, failures)
+        found.sort(key=lambda each: not each["keeps_guarantee"])
+        return Advice(found, is_complete, None if found else reason)
 
-    def _working(self, counterexample: Counterexample) -> Iterator[tuple[Remedy, ...]]:
-        """Yield combinations of remedies that work, the cheapest first."""
+    def _explain_none(self, counterexample: Counterexample, failures: Sequence[str]) -> str:
+        violation = counterexample.violation
+        for loss in self._asked[counterexample.event].losses if self._problem.strict else ():
+            if (loss.property, loss.subject) == (violation.property, violation.subject):
+                return f"{named(loss.subject)} {loss.reason}"
+        if failures:
+            return f"of {counted(len(failures), 'change')} explored, none is enough; {failures[0]}"
+        cause = next(ending(counterexample), violation.message)
+        return f"no change of replicas, budgets, strategy, spread, priority or capacity bears on the cause: {cause}"
+
+    def _working(self, counterexample: Counterexample, failures: list[str]) -> Iterator[tuple[Remedy, ...]]:
+        """Yield combinations of remedies that work, the cheapest first. What is wrong with the others is added to `failures`."""
         queue: list[tuple[float, int, tuple[Remedy, ...]]] = []
         order, tried = count(), {_key({})}
 
@@ -91,6 +117,8 @@ class Adviser:
                 return
             chosen = heappop(queue)[2]
             verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen), is_likely=not attempt)
+            if verdict is not True:
+                failures.append(f'with "{chosen[-1].what}", {_tell_failure(verdict)}')
             if isinstance(verdict, Counterexample) and verdict.event not in self._asked:
                 # It holds in all that the user checks, so it is offered after the others, with what it costs.
                 harm = Remedy("", {}, f"in the event {verdict.event}, {verdict.violation.message}")
@@ -174,7 +202,7 @@ class Adviser:
             if new is None:
                 comment, body = f"delete {where}", {"$patch": "delete"}
             elif old is None:
-                comment, body = "a new object", {"spec": new["spec"]}
+                comment, body = "a new object", {name: each for name, each in new.items() if name not in head}
             else:
                 comment, body = f"merge into {where}", _merge_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.
@@ -188,6 +216,12 @@ def _remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> It
     yield from job_remedies(counterexample, objects)
     yield from dependency_remedies(counterexample, objects)
     yield from remedies(counterexample, objects)
+
+
+def _tell_failure(verdict: Counterexample | bool) -> str:
+    if isinstance(verdict, Counterexample):
+        return f"{verdict.violation.message} in the event {verdict.event}"
+    return "the property is not shown to hold"
 
 
 def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ...]:

@@ -17,6 +17,8 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     Json,
     budget,
     explored,
+    kubeproof,
+    saved,
     selector,
     service,
     workload,
@@ -24,7 +26,21 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
 
 SPREAD = {"maxSkew": 1, "topologyKey": HOST, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector()}
 QUOTA = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "few"}, "spec": {"hard": {"pods": "2"}}}
+JOB = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "once"}}
+JOB["spec"] = {"template": workload(restartPolicy="Never")["spec"]["template"]}
+LARGE = [{"name": "main", "image": "shop:1", "resources": {"requests": {"cpu": "2"}}}]
+DAEMON = workload("agent", kind="DaemonSet", containers=LARGE)
+del DAEMON["spec"]["replicas"]
+AUTOSCALER = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "web"}}
+AUTOSCALER["spec"] = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 3}
+CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
 CASES = {
+    "job": ([workload(), JOB, budget(maxUnavailable=1)], ["--event", "drain"], "select only the pods of Deployment web"),
+    "full node": (
+        [workload(containers=LARGE), DAEMON],
+        ["--event", "install", "--node-size", "cpu=4", "--scores", "any"],
+        "give DaemonSet agent a priority class",
+    ),
     "surge": (STUCK_ROLLOUT, ["--event", "rollout"], "maxSurge: 0"),
     "only pod": (STUCK_DRAIN, ["--event", "drain"], "run 2 replicas"),
     "no budget": (UNPROTECTED, ["--event", "upgrade"], "add a PodDisruptionBudget"),
@@ -87,8 +103,38 @@ def test_harm_to_another_event_is_named_and_excludes_a_change_if_that_event_was_
     assert ["ScheduleAnyway" in each["what"] for each in result["suggestions"]] == [True]
 
 
+def test_an_autoscaler_gets_the_smallest_minimum(tmp_path):
+    [result] = explored(tmp_path, [workload(replicas=3), AUTOSCALER, budget(minAvailable=1)], "--event", "scale,drain")
+    [patch] = yaml.safe_load_all(result["suggestions"][0]["patch"])
+    assert patch["spec"] == {"minReplicas": 2}
+
+
+def test_a_zonal_volume_gets_a_node_to_move_to(tmp_path):
+    objects = [workload(replicas=1, kind="StatefulSet", spec={"volumeClaimTemplates": [CLAIM]})]
+    [result] = explored(tmp_path, objects, "--event", "drain")
+    assert result["suggestions"][0]["what"] == "add a node to each zone of the cluster"
+
+
+def test_a_violation_without_a_fix_says_why(tmp_path):
+    [result] = explored(tmp_path, [workload(nodeSelector={HOST: "one"})], "--event", "node_loss")
+    assert "didn't match Pod's node affinity/selector" in result["violations"][0]["why_no_suggestion"]
+    objects = [workload(replicas=1, kind="StatefulSet", spec={"volumeClaimTemplates": [CLAIM]})]
+    [result] = explored(tmp_path, objects, "--event", "node_loss", "--strict")
+    assert "no other pod can take over the volume" in result["violations"][0]["why_no_suggestion"]
+
+
+def test_equal_violations_are_printed_once(tmp_path):
+    objects = [each for name in ("web", "web-2", "api") for each in (workload(name), service(name))]
+    file = saved(tmp_path, [*objects, workload("only", 1), budget("only", minAvailable=1)])
+    text = kubeproof("manifests", file, "--event", "upgrade", "--jobs", 1, "--nodes", 3)[1]
+    assert text.count("has no ready pod") == 1
+    assert "drain_ends: " in text
+    assert [line.split()[1] for line in text.partition("likewise:\n")[2].splitlines()[:2]] == ["web-2", "api"]
+
+
 def test_a_limit_ends_the_search_and_changes_no_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suggestions, "STATES_MAX", 0)
     [result] = explored(tmp_path, STUCK_DRAIN, "--event", "drain")
     assert (result["verdict"], result["suggestions"]) == ("violated", [])
     assert not result["violations"][0]["suggestions_complete"]
+    assert "was stopped" in result["violations"][0]["why_no_suggestion"]

@@ -1,0 +1,52 @@
+"""Narrower selectors: the smallest addition with which a budget lets go of some workloads and keeps the others."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.impl.apiserver.label_selectors import selector_of
+
+JOB_NAME = "batch.kubernetes.io/job-name"
+"""The API server gives this label to the pods of every Job."""
+Labels = Mapping[str, str]
+
+
+def find_selected(budget: Ref, objects: Mapping[Ref, Json]) -> dict[Ref, Labels]:
+    """Return the workloads whose pods a budget selects, with the labels of those pods."""
+    selector = selector_of(objects[budget]["spec"].get("selector"))
+    selected = {}
+    for ref, value in objects.items():
+        if ref.namespace != budget.namespace or value["metadata"].get("ownerReferences"):
+            continue
+        spec = value.get("spec") or {}
+        template = value if ref.kind == "Pod" else spec.get("jobTemplate", value).get("spec", {}).get("template")
+        if template and selector.matches(labels := template.get("metadata", {}).get("labels", {})):
+            selected[ref] = labels
+    return selected
+
+
+def narrow_selector(selector: Json, selected: Mapping[Ref, Labels], excluded: Sequence[Ref]) -> Json | None:
+    """Return a selector for all but the excluded workloads, or None if none remain or no label tells them apart."""
+    kept = [labels for ref, labels in selected.items() if ref not in excluded]
+    others = [selected[ref] for ref in excluded if ref in selected]
+    if not kept or not others:
+        return None
+    for key, value in kept[0].items():
+        if _is_distinctive(key, value, kept, others):
+            return selector | {"matchLabels": selector.get("matchLabels", {}) | {key: value}}
+    expressions: list[Json] = []
+    if all(ref.kind in ("Job", "CronJob") for ref in excluded):
+        expressions.append({"key": JOB_NAME, "operator": "DoesNotExist"})
+    for key, value in others[0].items():
+        if _is_distinctive(key, value, others, kept):
+            expressions.append({"key": key, "operator": "NotIn", "values": [value]})
+    if not expressions:
+        return None
+    return selector | {"matchExpressions": [*selector.get("matchExpressions", ()), expressions[0]]}
+
+
+def _is_distinctive(key: str, value: str, own: Sequence[Labels], others: Sequence[Labels]) -> bool:
+    if key.endswith(("version", "chart")):  # Such a label changes with each release, and the selector would lose its pods.
+        return False
+    return all(each.get(key) == value for each in own) and all(each.get(key) != value for each in others)
