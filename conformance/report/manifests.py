@@ -54,13 +54,19 @@ def closing_lines(results: Sequence[Result], verbose: bool = False) -> list[str]
         lines += ["", f"{title}:", *[f"  - {printable(each)}" for each in shown + more]] if remarks else []
     violations = [each for result in results for each in _items(result, "violations")]
     suggestions = [each for violation in violations for each in violation["suggestions"][: None if verbose else 1]]
-    patches = {each["patch"]: _with_drawback(each) for each in suggestions if each["patch"]}
+    patches = {_get_change(each): _with_drawback(each) for each in suggestions if each["patch"]}
     if patches:
         lines += ["", "What to change (each was explored on its own: it fixes its violation, and causes no other):"]
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
     for patch, what in patches.items():
         lines += ["---", f"# {printable(what)}", *map(printable, patch.splitlines())]
     return lines
+
+
+def _get_change(suggestion: Item) -> str:
+    """Return the values of a suggestion if it has some, since the user of a chart cannot edit what it renders."""
+    values = suggestion.get("values")
+    return f"# merge into the values of the chart\n{values}" if values else str(suggestion["patch"])
 
 
 def _incidents(violations: Sequence[Item], verbose: bool) -> Iterator[str]:

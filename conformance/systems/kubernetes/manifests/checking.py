@@ -9,6 +9,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -16,10 +18,12 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import KIND, check_manifests
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import (
@@ -32,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor
 
@@ -157,6 +162,7 @@ def _check_application(
         forbidden=tuple(dict.fromkeys(settings.forbid)),
     )
     events = [*dict.fromkeys(settings.events)]
+    finder = _create_finder(settings, limits, invariants, application, old, inputs)
     try:
         return check_manifests(
             subject,
@@ -169,6 +175,7 @@ def _check_application(
             executor=executor,
             progress=progress,
             suggest=suggest,
+            finder=finder,
         )
     except LimitReached as limit:
         return [_stopped(subject, limit, begun)]
@@ -176,6 +183,31 @@ def _check_application(
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].invalid(f"{where}: {problem_}") if len(origins) == 1 else error from None
+
+
+def _create_finder(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant],
+    application: Application,
+    old: Application | None,
+    inputs: Inputs,
+) -> ValuesFinder | None:
+    """Return what turns suggestions into values, if the manifests come from a chart on this machine."""
+
+    def render_folder(values: Json) -> Sequence[Json]:
+        return read_application(settings, limits, invariants, (), application, old, values).objects
+
+    def render_command(command: str, values: Json) -> Sequence[Json]:
+        with add_values(command, values) as longer:
+            changed = msgspec.structs.replace(settings, command=longer)
+            return read_application(changed, limits, invariants, (), application, old).objects
+
+    if application.chart:
+        return ValuesFinder(Path(application.chart.folder), inputs.objects, render_folder)
+    if settings.command and (chart := find_chart(settings.command)):
+        return ValuesFinder(chart, inputs.objects, partial(render_command, settings.command))
+    return None
 
 
 def _stopped(subject: str, limit: LimitReached, begun: float) -> Result:

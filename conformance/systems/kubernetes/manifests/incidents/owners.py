@@ -61,8 +61,12 @@ def _translate_fixes(violation: Json, stand_ins: Sequence[StandIn]) -> Json:
     for stand_in in stand_ins:
         if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation["property"])):
             what = f"in {stand_in.owner}, {fix} (not explored)"
-            suggestions.append({"what": what, "keeps_guarantee": False, "drawback": None, "patch": "", "explored_with": []})
-    return violation | {"suggestions": suggestions}
+            unexplored: Json = {"keeps_guarantee": False, "drawback": None, "patch": "", "values": None, "explored_with": []}
+            suggestions.append({"what": what, **unexplored})
+    reason = None if suggestions else violation["why_no_suggestion"]
+    if violation["suggestions"] and not suggestions:
+        reason = f"no known field of the custom object would {violation['suggestions'][0]['what']}, and nothing else"
+    return violation | {"suggestions": suggestions, "why_no_suggestion": reason}
 
 
 def _translate_fix(suggestion: Json, stand_ins: Sequence[StandIn]) -> Json:

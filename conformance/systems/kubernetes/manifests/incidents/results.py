@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited impo
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
@@ -45,6 +46,7 @@ def check_manifests(
     executor: Executor | None = None,
     progress: Callable[[int, int], None] | None = None,
     suggest: bool = True,
+    finder: ValuesFinder | None = None,
 ) -> list[Result]:
     """Return a result for each event. Raises InvalidInput.
 
@@ -70,7 +72,12 @@ def check_manifests(
     counterexamples = [each for outcome in compared for each in outcome.counterexamples]
     inherited = find_inherited(problem, inputs.former_change, counterexamples, limits, executor)
     reporter = _Reporter(
-        subject, inputs, problem, inherited, out, Adviser(problem, exploration.outcomes, limits, executor) if suggest else None
+        subject,
+        inputs,
+        problem,
+        inherited,
+        out,
+        Adviser(problem, exploration.outcomes, limits, executor, finder) if suggest else None,
     )
     restricted = [restrict(each, inputs.left_out, inputs.stand_ins, inputs.accepted) for each in outcomes]
     return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import template_of
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 
-JOB_NAME = "batch.kubernetes.io/job-name"
-"""The API server gives this label to the pods of every Job."""
 Labels = Mapping[str, str]
 
 
@@ -19,8 +18,7 @@ def find_selected(budget: Ref, objects: Mapping[Ref, Json]) -> dict[Ref, Labels]
     for ref, value in objects.items():
         if ref.namespace != budget.namespace or value["metadata"].get("ownerReferences"):
             continue
-        spec = value.get("spec") or {}
-        template = value if ref.kind == "Pod" else spec.get("jobTemplate", value).get("spec", {}).get("template")
+        template = template_of(value)
         if template and selector.matches(labels := template.get("metadata", {}).get("labels", {})):
             selected[ref] = labels
     return selected
@@ -35,15 +33,11 @@ def narrow_selector(selector: Json, selected: Mapping[Ref, Labels], excluded: Se
     for key, value in kept[0].items():
         if _is_distinctive(key, value, kept, others):
             return selector | {"matchLabels": selector.get("matchLabels", {}) | {key: value}}
-    expressions: list[Json] = []
-    if all(ref.kind in ("Job", "CronJob") for ref in excluded):
-        expressions.append({"key": JOB_NAME, "operator": "DoesNotExist"})
     for key, value in others[0].items():
         if _is_distinctive(key, value, others, kept):
-            expressions.append({"key": key, "operator": "NotIn", "values": [value]})
-    if not expressions:
-        return None
-    return selector | {"matchExpressions": [*selector.get("matchExpressions", ()), expressions[0]]}
+            expression = {"key": key, "operator": "NotIn", "values": [value]}
+            return selector | {"matchExpressions": [*selector.get("matchExpressions", ()), expression]}
+    return None
 
 
 def _is_distinctive(key: str, value: str, own: Sequence[Labels], others: Sequence[Labels]) -> bool:

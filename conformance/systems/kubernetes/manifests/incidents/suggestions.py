@@ -9,10 +9,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from heapq import heappop, heappush
 from itertools import count
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import yaml
 
@@ -23,8 +24,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import explo
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import Remedy, remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, derive_patch
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
@@ -46,8 +49,6 @@ STATES_PER_OBJECT = 3
 EFFORT = 200_000
 """For each search with a change, which may have far more states than the original: a few seconds."""
 
-Changes = Mapping[Ref, Json | None]
-
 
 class Advice(NamedTuple):
     """The fields of a violation that say what to do about it."""
@@ -62,7 +63,15 @@ class Advice(NamedTuple):
 class Adviser:
     """Finds suggestions for the violations of one problem. What it has explored for one serves the others."""
 
-    def __init__(self, problem: Problem, outcomes: Sequence[Outcome], limits: Limits, executor: Executor | None = None) -> None:
+    def __init__(
+        self,
+        problem: Problem,
+        outcomes: Sequence[Outcome],
+        limits: Limits,
+        executor: Executor | None = None,
+        finder: ValuesFinder | None = None,
+    ) -> None:
+        self._finder = finder
         self._problem, self._limits, self._executor = problem, limits, executor
         self._objects = {ref_of(value): value for value in problem.objects}
         self._asked = {each.event: each for each in outcomes}
@@ -84,7 +93,7 @@ class Adviser:
             is_complete, reason = False, f"the search for one was stopped ({limit}); check this workload alone"
         else:
             is_complete, reason = True, self._explain_none(counterexample, failures)
-        found.sort(key=lambda each: not each["keeps_guarantee"])
+        found.sort(key=lambda each: (not each["keeps_guarantee"], not each["values"]))
         return Advice(found, is_complete, None if found else reason)
 
     def _explain_none(self, counterexample: Counterexample, failures: Sequence[str]) -> str:
@@ -188,8 +197,25 @@ class Adviser:
             "keeps_guarantee": not drawbacks,
             "drawback": "; ".join(drawbacks) or None,
             "patch": "---\n".join(documents),
+            "values": self._find_values(counterexample, changes, is_harmless=bool(chosen[-1].objects)),
             "explored_with": finished,
         }
+
+    def _find_values(self, counterexample: Counterexample, changes: Changes, *, is_harmless: bool) -> str | None:
+        """Return the changes as the chart's values in YAML, if what it renders with them works as well."""
+        with suppress(LimitReached):
+            found = self._finder.find(changes) if self._finder else None
+            if found is None:
+                return None
+            values, rendered = found
+            # A key may reach other workloads, too. Only a new budget may have another name than was planned.
+            if len(rendered) > len(changes) or any(ref not in changes and ref.kind != BUDGET for ref in rendered):
+                counterexample = replace(counterexample, group=())
+            verdict = self._verdict(counterexample, rendered, is_likely=True)
+            is_elsewhere = isinstance(verdict, Counterexample) and verdict.event not in self._asked
+            if verdict is True or (is_elsewhere and not is_harmless):
+                return yaml.safe_dump(json.loads(json.dumps(values)), sort_keys=False)
+        return None
 
     def _documents(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
         for ref, new in changes.items():
@@ -204,7 +230,7 @@ class Adviser:
             elif old is None:
                 comment, body = "a new object", {name: each for name, each in new.items() if name not in head}
             else:
-                comment, body = f"merge into {where}", _merge_patch(old, new)
+                comment, body = f"merge into {where}", derive_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.
             yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
 
@@ -262,10 +288,3 @@ def _changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
 
 def _key(changes: Changes) -> str:
     return json.dumps(sorted(changes.items(), key=lambda each: each[0]), sort_keys=True)
-
-
-def _merge_patch(old: Any, new: Any) -> Any:
-    """Return the JSON merge patch (RFC 7386) from one value to another."""
-    if not (isinstance(old, dict) and isinstance(new, dict)):
-        return new
-    return {name: _merge_patch(old.get(name), new.get(name)) for name in new | old if old.get(name) != new.get(name)}

@@ -90,7 +90,9 @@ def test_many_workloads_are_summarized(tmp_path: Path) -> None:
     path = saved(tmp_path, [each(f"app{number}") for number in range(14) for each in (workload, service)])
     text = kubeproof("manifests", path, "--event", "upgrade", *QUICK)[1]
     assert text.count(" 1. ") == 1
-    assert "3 more incidents" in text
+    assert text.count("has no ready pod") == 1
+    assert "    Deployment app8 (" in text
+    assert "5 more with --verbose" in text
 
 
 def test_other_tools_get_each_violation_at_its_line(tmp_path: Path) -> None:

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import suggestions
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import narrow_selector
 from kubeproof.impl.apiserver.patches.merge import merged
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     HOST,
@@ -26,8 +27,6 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
 
 SPREAD = {"maxSkew": 1, "topologyKey": HOST, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector()}
 QUOTA = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "few"}, "spec": {"hard": {"pods": "2"}}}
-JOB = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "once"}}
-JOB["spec"] = {"template": workload(restartPolicy="Never")["spec"]["template"]}
 LARGE = [{"name": "main", "image": "shop:1", "resources": {"requests": {"cpu": "2"}}}]
 DAEMON = workload("agent", kind="DaemonSet", containers=LARGE)
 del DAEMON["spec"]["replicas"]
@@ -35,10 +34,14 @@ AUTOSCALER = {"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
 AUTOSCALER["spec"] = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 3}
 CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
 CASES = {
-    "job": ([workload(), JOB, budget(maxUnavailable=1)], ["--event", "drain"], "select only the pods of Deployment web"),
+    "wide budget": (
+        [workload(replicas=1), workload("a", 1), budget(maxUnavailable=1), budget("all", maxUnavailable=1, selector={})],
+        ["--event", "drain"],
+        "select only the pods of Deployment a",
+    ),
     "full node": (
-        [workload(containers=LARGE), DAEMON],
-        ["--event", "install", "--node-size", "cpu=4", "--scores", "any"],
+        [workload(kind="StatefulSet", containers=LARGE), DAEMON],
+        ["--event", "install", "--nodes", 2, "--node-size", "cpu=4", "--scores", "any"],
         "give DaemonSet agent a priority class",
     ),
     "surge": (STUCK_ROLLOUT, ["--event", "rollout"], "maxSurge: 0"),
@@ -101,6 +104,14 @@ def test_harm_to_another_event_is_named_and_excludes_a_change_if_that_event_was_
     assert best["drawback"].startswith("in the event upgrade, ")
     result, _ = explored(tmp_path, objects, "--event", "drain", "--event", "upgrade")
     assert ["ScheduleAnyway" in each["what"] for each in result["suggestions"]] == [True]
+
+
+def test_a_selector_excludes_a_workload_by_no_label_of_a_release():
+    selected = {"web": {"version": "2", "app": "web"}, "a": {"version": "1", "app": "a"}, "b": {"version": "1", "app": "b"}}
+    assert narrow_selector({}, selected, ["web"]) == {
+        "matchExpressions": [{"key": "app", "operator": "NotIn", "values": ["web"]}]
+    }
+    assert narrow_selector({}, {"web": {"app": "a"}, "a": {"app": "a"}}, ["web"]) is None
 
 
 def test_an_autoscaler_gets_the_smallest_minimum(tmp_path):

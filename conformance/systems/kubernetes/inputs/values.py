@@ -1,0 +1,109 @@
+"""The values of a chart: which keys it has, and how a user's `helm template` gets further ones."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import tarfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from io import BytesIO
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import yaml
+
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+
+Key = tuple[str, ...]
+Files = Mapping[str, bytes]
+"""The files of a chart, by their paths in it."""
+MENTION = re.compile(rb"\.Values((?:\.\w+)+)")
+SUFFIXES = (".yaml", ".yml", ".tpl", ".tgz")
+DEPTH_MAX = 6
+"""Of keys, and of charts in charts. YAML's aliases can nest without end."""
+BYTES_MAX = 5_000_000
+
+
+def read_keys(chart: Path) -> dict[Key, Any]:
+    """Return the keys of a chart and its subcharts with their defaults. One that only a template mentions has None."""
+    try:
+        if chart.is_file():
+            return dict(_list_keys(_unpack(chart.read_bytes()), ()))
+        paths = [each for each in chart.rglob("*") if each.suffix in SUFFIXES and each.is_file()]
+        return dict(_list_keys({each.relative_to(chart).as_posix(): each.read_bytes() for each in sorted(paths)}, ()))
+    except OSError:
+        return {}
+
+
+def find_chart(command: str) -> Path | None:
+    """Return the chart on this machine that a command renders, if it is `helm template`."""
+    program, *arguments = shlex.split(command)
+    if Path(program).stem != "helm" or "template" not in arguments:
+        return None
+    paths = [Path(each) for each in arguments if not each.startswith("-") and "=" not in each]
+    return next(
+        (each for each in reversed(paths) if (each / CHART).is_file() or (each.suffix == ".tgz" and each.is_file())), None
+    )
+
+
+@contextmanager
+def add_values(command: str, values: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a `helm template` command whose last file of values has these."""
+    with TemporaryDirectory() as folder:
+        file = Path(folder, "values.json")
+        file.write_text(json.dumps(values))
+        yield shlex.join([*shlex.split(command), "--values", str(file)])
+
+
+def _list_keys(files: Files, prefix: Key) -> Iterator[tuple[Key, Any]]:
+    """Yield a key again where a later default overrides an earlier one."""
+    dependencies = _parse(files.get(CHART, b"")).get("dependencies")
+    for inner in _list_subcharts(files) if len(prefix) < DEPTH_MAX else ():
+        name = _parse(inner.get(CHART, b"")).get("name")
+        own = [each for each in dependencies or () if isinstance(each, dict) and each.get("name") == name]
+        for alias in [each.get("alias", name) for each in own] or [name]:
+            yield from _list_keys(inner, (*prefix, str(alias)))
+    for path, text in files.items():
+        if path.startswith("templates/"):
+            yield from [((*prefix, *each.decode().split(".")[1:]), None) for each in MENTION.findall(text)]
+    yield from _flatten(_parse(files.get("values.yaml", b"")), prefix)
+
+
+def _list_subcharts(files: Files) -> Iterator[Files]:
+    folders: dict[str, dict[str, bytes]] = {}
+    for path, text in files.items():
+        if path.startswith("charts/"):
+            name, _, rest = path.removeprefix("charts/").partition("/")
+            if rest:
+                folders.setdefault(name, {})[rest] = text
+            elif name.endswith(".tgz"):
+                yield _unpack(text)
+    yield from folders.values()
+
+
+def _unpack(data: bytes) -> Files:
+    files = {}
+    with suppress(tarfile.TarError, OSError, EOFError), tarfile.open(fileobj=BytesIO(data)) as archive:
+        for member in archive:
+            if member.isfile() and member.name.endswith(SUFFIXES) and (file := archive.extractfile(member)):
+                files[member.name.partition("/")[2]] = file.read(BYTES_MAX)
+    return files
+
+
+def _parse(text: bytes) -> dict[Any, Any]:
+    with suppress(yaml.YAMLError, ValueError, RecursionError):
+        value = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        if isinstance(value, dict):
+            return value
+    return {}
+
+
+def _flatten(values: Mapping[Any, Any], prefix: Key) -> Iterator[tuple[Key, Any]]:
+    for name, value in values.items():
+        key = (*prefix, str(name))
+        yield key, value
+        if isinstance(value, dict) and len(key) < DEPTH_MAX:
+            yield from _flatten(value, key)

@@ -1,0 +1,32 @@
+"""JSON merge patches (RFC 7386), in which None removes a field."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+
+Changes = Mapping[Ref, Json | None]
+"""Objects after a change, with None for a deleted one."""
+
+
+def derive_patch(old: Any, new: Any) -> Any:
+    """Return the patch from one value to another."""
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return new
+    return {name: derive_patch(old.get(name), new.get(name)) for name in new | old if old.get(name) != new.get(name)}
+
+
+def overlay(first: Any, second: Any) -> Any:
+    """Return one patch that does what two do in turn. Unlike a merge, it keeps each None."""
+    if not (isinstance(first, dict) and isinstance(second, dict)):
+        return second
+    return first | {name: overlay(first.get(name), value) for name, value in second.items()}
+
+
+def contains(value: Any, patch: Any) -> bool:
+    """Return whether a value is already as a patch would make it."""
+    if isinstance(patch, dict):
+        return isinstance(value, dict) and all(contains(value.get(name), each) for name, each in patch.items())
+    return bool(value == patch)

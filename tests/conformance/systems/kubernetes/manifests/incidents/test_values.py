@@ -1,0 +1,63 @@
+"""Suggestions as the values of a chart. The oracle is what a user does: save the values, and run the command again."""
+
+from __future__ import annotations
+
+import shutil
+import tarfile
+
+import pytest
+import yaml
+
+import kubeproof
+from kubeproof.conformance.systems.kubernetes.inputs.values import read_keys
+from tests.conformance.systems.kubernetes.manifests.incidents import shops
+
+needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
+VALUES = {"web": {"replicas": 1}, "front": {"replicaCount": 1, "pdb": {"create": False, "minAvailable": 1}}}
+"""The key that is named after the Deployment has no effect."""
+WEB = yaml.safe_dump_all([shops.service(), shops.workload(replicas=77)]).replace("77", "{{ .Values.front.replicaCount }}")
+BUDGET = f"""{{{{ if .Values.front.pdb.create }}}}
+{yaml.safe_dump(shops.budget("limit", selector=shops.selector()))}
+  minAvailable: {{{{ .Values.front.pdb.minAvailable }}}}
+{{{{ end }}}}"""
+OPTIONS = {"events": ["upgrade"], "nodes": 3, "single_replicas": True}
+
+
+def write_chart(folder, *templates):
+    (folder / "templates").mkdir(parents=True)
+    (folder / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+    (folder / "values.yaml").write_text(yaml.safe_dump(VALUES))
+    for number, text in enumerate(templates):
+        (folder / "templates" / f"{number}.yaml").write_text(text)
+    return folder
+
+
+@needs_helm
+def test_the_printed_values_fix_the_violation(tmp_path):
+    chart = write_chart(tmp_path / "shop", WEB, BUDGET)
+    text = shops.kubeproof("manifests", chart, "--event", "upgrade", "--nodes", 3, "--single-replicas", "--jobs", 1)[1]
+    values = text.partition("# merge into the values of the chart\n")[2]
+    assert yaml.safe_load(values)["front"]["replicaCount"] == 2
+    (tmp_path / "fix.yaml").write_text(values)
+    [result] = kubeproof.manifests(chart, values=[str(tmp_path / "fix.yaml")], **OPTIONS)
+    assert result.holds
+
+
+@needs_helm
+@pytest.mark.parametrize(("option", "has_values"), [("", True), ("--set front.pdb.create=false", False)])
+def test_a_command_gets_values_only_if_they_take_effect(option, has_values, tmp_path):
+    command = f"helm template release {write_chart(tmp_path / 'shop', WEB, BUDGET)} {option}"
+    [result] = kubeproof.manifests(command=command, **OPTIONS)
+    first = result.suggestions[0]
+    assert (bool(first["patch"]), bool(first["values"])) == (True, has_values)
+
+
+def test_the_keys_of_a_packed_subchart_are_under_its_alias(tmp_path):
+    inner = write_chart(tmp_path / "inner", "{{ .Values.only.mentioned }}")
+    chart = tmp_path / "outer"
+    (chart / "charts").mkdir(parents=True)
+    (chart / "Chart.yaml").write_text("{name: outer, dependencies: [{name: shop, alias: store}]}")
+    with tarfile.open(chart / "charts" / "shop-1.0.0.tgz", "w:gz") as archive:
+        archive.add(inner, "shop")
+    keys = read_keys(chart)
+    assert (keys["store", "front", "replicaCount"], keys["store", "only", "mentioned"]) == (1, None)
