@@ -86,7 +86,7 @@ def findings_of(result: Result) -> list[Result]:
 
 def _finding(result: Result, violation: Mapping[str, Any]) -> Result:
     file, line = violation["file"], violation["line"] or 1
-    place = next(iter(violation.get("places", ())), {})
+    place: Mapping[str, Any] = next(iter(violation.get("places", ())), {})
     story = [item["what"] for item in violation.get("evidence", ()) if item["line"] is None]
     advice = [f"fix: {each['what']}" for each in violation.get("suggestions", ())]
     details = {**result.details, "line": line, "evidence": [{**place, "file": file, "line": line}], "story": [*story, *advice]}

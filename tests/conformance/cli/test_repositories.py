@@ -46,6 +46,8 @@ OTHERS = {
     "skaffold.yaml": "{apiVersion: skaffold/v4beta1, kind: Config}",
     "agent.yaml": "{kind: DaemonSet, replicas: 1}",
     "patches/add.yaml": "[{op: add, path: /spec/replicas, value: 3}]",
+    "patches/pod.yaml": "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a}]}}",
+    "patches/service.yaml": "{apiVersion: v1, kind: Service, metadata: {name: a}, spec: {type: NodePort}}",
     "patches/one.yaml": OVERLAYS["small/one.yaml"],
 }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,7 +17,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, CHART, SUFFIXES, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import BUILT_IN, has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
 
 NOT_OWN = ("node_modules", "site-packages")
@@ -161,7 +162,10 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
         groups = plain.split(root, [*plain.objects])
     else:
         groups = plain.split(root, sorted([*plain.objects, *plain.unreadable]))
-    found += [Application(str(folder), files=tuple(map(str, files))) for folder, files in groups if files]
+    for folder, files in groups:
+        if files:
+            name = folder / "*" if folder in parts else folder  # The folder's own name is that of its kustomization.
+            found.append(Application(str(name), files=tuple(map(str, files))))
     skipped = tuple(str(each) for each in plain.skipped if str(each) not in taken)
     return [replace(each, skipped=skipped) for each in found]
 
@@ -290,7 +294,9 @@ class _Plain:
     def _is_patch(self, file: Path, values: Sequence[Any]) -> bool:
         """Whether a file is a patch that no kustomization names: it is where patches are, and no workload in it is whole."""
         is_named = "patch" in re.split(r"(?:es)?[-_./]", "/".join(file.parts[-2:]).lower())
-        return (is_named or file.parent in self._kustomizations) and all(map(_is_partial, values))
+        if is_named:
+            return not any(_is_owner(each) and not _is_partial(each) for each in values)
+        return file.parent in self._kustomizations and all(map(_is_partial, values))
 
 
 def _is_manifest(value: Any) -> bool:
@@ -307,8 +313,13 @@ def _is_manifest(value: Any) -> bool:
     return any(_is_manifest(each) for each in lists)
 
 
+def _is_owner(value: Any) -> bool:
+    return isinstance(value, dict) and isinstance(value.get("kind"), str) and has_pods(value)
+
+
 def _is_partial(value: Any) -> bool:
-    if not isinstance(value, dict) or value.get("kind") not in ("Deployment", "StatefulSet", "DaemonSet"):
+    """Whether a value is a built-in workload without an image, or without the selector that its kind requires."""
+    if not isinstance(value, dict) or value.get("kind") not in BUILT_IN:
         return False
-    spec = value.get("spec")
-    return not (isinstance(spec, dict) and "selector" in spec and "template" in spec)
+    text = json.dumps(value.get("spec"))
+    return '"image":' not in text or (value["kind"] not in ("Pod", "Job", "CronJob") and '"selector":' not in text)

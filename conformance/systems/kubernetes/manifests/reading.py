@@ -109,8 +109,10 @@ def read_inputs(
     if not any(template_of(each.value) for each in new):
         if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
             raise OnlyLeftOut(str(paths[0]), None, explain(unaccepted))
+        if expansion.left_out:
+            raise NoWorkload(str(paths[0]), None, "all its owners of pods are accepted as left_out: omit it from the check")
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
-        if not expansion.left_out and any(each.kind.name in ABOUT_PODS for each in new):
+        if any(each.kind.name in ABOUT_PODS for each in new):
             raise OnlyPolicies(str(paths[0]), None, problem)
         raise NoWorkload(str(paths[0]), None, problem)
     said = [*decoder.remarks.values(), *[f"{each.owner} is explored as {each.ref}" for each in expansion.stand_ins]]

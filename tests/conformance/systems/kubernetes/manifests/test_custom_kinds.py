@@ -105,6 +105,12 @@ def test_the_budget_of_a_postgres_cluster(spec, verdict):
         assert "spec.enablePDB" in result.suggestions[-1]["what"]
 
 
+@pytest.mark.parametrize(("strength", "verdict"), [("required", "violated"), ("preferred", "holds")])
+def test_the_anti_affinity_of_a_postgres_cluster(strength, verdict):
+    cluster = custom("Cluster.postgresql.cnpg.io", {"instances": 3, "affinity": {"podAntiAffinityType": strength}})
+    assert check("install", cluster, nodes=2).verdict == verdict
+
+
 @pytest.mark.parametrize(("kind", "label"), [("Prometheus", "prometheus"), ("ThanosRuler", "thanos-ruler")])
 def test_a_budget_selects_the_pods_of_prometheus_operator(kind, label):
     budget = BUDGET.replace("app: web", f"{label}: x")
