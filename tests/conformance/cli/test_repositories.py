@@ -157,6 +157,22 @@ def test_nothing_is_downloaded(text, monkeypatch):
         render_kustomization("large", Limits())
 
 
+@needs_kustomize
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [
+        ("helmCharts: [{name: web}]", r"run `kustomize build \./large --enable-helm \| kubeproof manifests -`"),
+        ("resources: [../small/one.yaml]", r"run `kustomize build \./large --load-restrictor LoadRestrictionsNone \|"),
+        (f"resources: [{'a' * 200}.yaml]", r" \.\.\. .*no such file or directory; correct that"),
+    ],
+    ids=["chart", "outside", "long"],
+)
+def test_a_kustomization_that_is_not_built_has_its_cause_and_a_way_forward(text, advice):
+    write(OVERLAYS | {"base/kustomization.yaml": text})
+    with pytest.raises(InvalidInput, match=advice):
+        render_kustomization("large", Limits())
+
+
 def test_values_outside_of_a_chart_belong_to_the_one_that_they_name():
     write(CHART | {"charts/db/Chart.yaml": "name: db", "production/db/values.yaml": "a: 1", "production/web-values.yaml": "a: 1"})
     assert {each.chart for each in find_applications(["."], Limits()) if "production" in each.name} == {

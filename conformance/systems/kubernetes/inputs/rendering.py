@@ -28,6 +28,11 @@ POLL_S = 0.2
 ERROR_MAX = 400
 """A message has so many characters of what a command has complained about."""
 ISOLATED = {"HELM_NO_PLUGINS": "1", "KUBECONFIG": os.devnull, "GIT_ALLOW_PROTOCOL": "none"}
+WITHHELD = {
+    "must specify --enable-helm": ("it has helmCharts, which kustomize would download", "--enable-helm"),
+    "is not in or below": ("it reads a file outside of its folder", "--load-restrictor LoadRestrictionsNone"),
+}
+"""What kustomize says of a kustomization that Argo CD or Flux may build all the same, what that means, and the option for it."""
 SCHEMA = "values.schema.json"
 REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
 
@@ -61,7 +66,7 @@ def render_chart(chart: Chart, limits: Limits, further: Mapping[str, Any] | None
         advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
         if "missing in charts/" in problem:
             advice = f"run `helm dependency build {shlex.quote(chart.folder)}` first"
-        raise InvalidInput(file, None, f"helm cannot render it: {problem}; {advice}") from None
+        raise InvalidInput(file, None, f"helm cannot render it: {_shorten(problem)}; {advice}") from None
     return Printed(shlex.join(arguments), text, lambda kind, _, source: locate_in_chart(folder, kind, source))
 
 
@@ -80,9 +85,28 @@ def render_kustomization(folder: str, limits: Limits) -> Printed:
     try:
         text = _run(arguments, limits, ISOLATED)
     except InvalidInput as error:
-        raise InvalidInput(file, None, f"kustomize cannot build it: {error.args[2]}; correct that, or {advice}") from None
+        raise InvalidInput(file, None, _explain_failure(error.args[2], command, advice)) from None
     written = Written(parts.resources)
     return Printed(command, text, lambda kind, name, _: written.locate(kind, name) or Location(file, 1))
+
+
+def _explain_failure(problem: str, command: str, advice: str) -> str:
+    """Return why kustomize has failed, and what to do about it."""
+    for complaint, (reason, option) in WITHHELD.items():
+        if complaint in problem:
+            return (
+                f"{reason}; if you trust it, run `{command} {option} | kubeproof manifests -`, "
+                "or give that build as a `command` in kubeproof.toml"
+            )
+    return f"kustomize cannot build it: {_shorten(problem)}; correct that, or {advice}"
+
+
+def _shorten(problem: str) -> str:
+    """Omit the middle of a long complaint. Go programs wrap their errors, so the cause is at the end."""
+    if len(problem) <= ERROR_MAX:
+        return problem
+    half = ERROR_MAX // 2
+    return f"{problem[:half]} ... {problem[-half:]}"
 
 
 def run_command(command: str, limits: Limits) -> Printed:
@@ -90,7 +114,7 @@ def run_command(command: str, limits: Limits) -> Printed:
     try:
         return Printed(command, _run(shlex.split(command), limits, {}))
     except InvalidInput as error:
-        raise InvalidInput(command, None, error.args[2]) from None
+        raise InvalidInput(command, None, _shorten(error.args[2])) from None
     except ValueError as error:
         raise InvalidInput(command, None, f"cannot run the command: {error}") from None
 
@@ -109,7 +133,7 @@ def _run(arguments: Sequence[str], limits: Limits, variables: Mapping[str, str],
     if process.returncode:
         said = " ".join(errors.decode(errors="replace").split())
         said = said[max(0, said.find("Error: ")) :]  # Warnings come first.
-        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {said[:ERROR_MAX]}")
+        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {said}")
     return output
 
 
