@@ -38,6 +38,8 @@ WITH_IMMUTABLE_FIELDS = (
 )
 """The resources that decide nothing in a search, and whose update can still be rejected."""
 CLASSES = ("StorageClass", "PriorityClass", "RuntimeClass")
+LEFT_TO_OPERATOR = ("volumeClaimTemplates", "podManagementPolicy", "serviceName")
+"""Immutable fields of a StatefulSet that stands in for a custom object. Its operator changes them without an update."""
 SECRET_MAKERS = ("Secret", "Certificate")
 """How the names of custom kinds end whose controllers create a Secret: ExternalSecret, SealedSecret, VaultStaticSecret."""
 
@@ -54,10 +56,14 @@ def merge_workloads(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Foun
     """Yield the new objects, each workload as it is once it has been applied to the deployed one."""
     deployed = {each.ref: each for each in old}
     for each in new:
-        if each.kind.name in ROLLING and each.ref in deployed and not each.is_saved:
-            yield each._replace(value=merge(deployed[each.ref], deployed[each.ref].value, each))
-        else:
+        if each.kind.name not in ROLLING or each.ref not in deployed or each.is_saved:
             yield each
+        elif _is_stand_in(each):
+            kept = {name: part for name, part in deployed[each.ref].value["spec"].items() if name in LEFT_TO_OPERATOR}
+            spec = {name: part for name, part in each.value["spec"].items() if name not in LEFT_TO_OPERATOR}
+            yield each._replace(value=each.value | {"spec": spec | kept})
+        else:
+            yield each._replace(value=merge(deployed[each.ref], deployed[each.ref].value, each))
 
 
 def find_demanding(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Found]:
@@ -81,7 +87,9 @@ def require_updates(old: Release, new: Release, assumed: Sequence[Found], limits
     deployed = {each.ref: each for each in (*old.objects, *_decode(old, changed))}
     for each in (*new.objects, *_decode(new, changed)):
         before = deployed.get(each.ref)
-        if before and before.value != each.value and not each.is_saved and each.kind.name != "HorizontalPodAutoscaler":
+        if not before or before.value == each.value or each.is_saved or _is_stand_in(each):
+            continue
+        if each.kind.name != "HorizontalPodAutoscaler":  # It has no immutable field, and may be written in another version.
             limits.check()
             require_update(before, each, classes.values())
 
@@ -156,6 +164,10 @@ def _get_mapping(value: Mapping[str, Any], name: str) -> Json:
     """Return a field of an object that was not validated."""
     found = value.get(name)
     return found if isinstance(found, dict) else {}
+
+
+def _is_stand_in(found: Found) -> bool:
+    return bool(found.origin and found.origin.owner)
 
 
 def _is_built_in(ref: Ref) -> bool:

@@ -4,13 +4,20 @@ from __future__ import annotations
 
 import json
 from copy import deepcopy
+from random import Random
 
 import pytest
 
 import kubeproof
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.merging import LAST_APPLIED
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
+from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import results, saved
+from tests.conformance.systems.kubernetes.manifests.test_reductions import NONE, findings
+from tests.sampling import sample
 
 
 @pytest.fixture
@@ -268,3 +275,34 @@ def test_the_deployed_pods_get_nodes_of_their_own(change):
 def test_no_bound_clears_a_large_workload_whose_new_pods_cannot_start(change):
     use = variable("configMap")
     assert "pods_placed" in failures(change([web(replicas=6, **use), CONFIG], [web(replicas=6, **use)], "drain"))
+
+
+def test_an_operator_changes_the_claim_templates_of_its_custom_object(change):
+    def prometheus(class_):
+        storage = {"volumeClaimTemplate": {"spec": claim(class_=class_)["spec"]}}
+        return plain("Prometheus", "monitoring.coreos.com/v1", spec={"storage": storage})
+
+    assert not failures(change([prometheus("slow")], [prometheus("fast")]))
+
+
+@pytest.mark.parametrize("seed", sample(range(40), range(4)))
+def test_reductions_change_no_finding_of_a_change(tmp_path, seed):
+    random = Random(seed)
+    thing, use, _ = REQUIRED[random.choice([*REQUIRED])]
+    labels, names = random.choice(["aa", "ab"]), random.choice([["http", "http"], ["http", "web"]])
+    versions = []
+    for number in (0, 1):
+        value = web(
+            random.choice("12"), random.choice([None, 2]), labels={"tier": labels[number]}, ports=ports(names[number]), **use
+        )
+        budget = b.namespaced("PodDisruptionBudget", "web", selector={"matchLabels": {"tier": labels[number]}}, minAvailable=1)
+        objects = [*b.nodes(2), value, budget, service("http"), b.autoscaler("web", random.choice([1, 2]), 2)]
+        if not number or random.random() < 0.5:
+            objects.append(thing)
+        versions.append(str(saved(tmp_path, objects, f"{number}.yaml")))
+    inputs = read_inputs(versions[1:], Limits(), deployed=versions[:1])
+    problem, event = (
+        Problem(inputs.objects, inputs.old, change=inputs.change),
+        random.choice(["rollout", "rollout", "drain", "node_loss"]),
+    )
+    assert findings(problem, event, ALL) == findings(problem, event, NONE) is not None
