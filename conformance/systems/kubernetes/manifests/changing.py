@@ -122,9 +122,9 @@ def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]
     for ref, replicas in change.resets:
         yield f"applying {ref} sets its replicas to {replicas}, outside the limits of its autoscaler, which corrects that later"
     used = _find_users(new.objects)
-    for each in change.missing:
-        if each.reference in used:
-            yield f"{listed(map(str, used[each.reference]))}: {each.message}"
+    for missing in change.missing:
+        if missing.reference in used:
+            yield f"{listed(map(str, used[missing.reference]))}: {missing.message}"
     deployed = {each.ref: each for each in old.objects}
     for each in new.objects:
         before = deployed.get(each.ref)
