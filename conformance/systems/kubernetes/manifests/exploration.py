@@ -13,6 +13,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.losses import excuse_peers
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
@@ -194,6 +195,7 @@ class _Plan:
     """The tasks of all events, and what is known of each."""
 
     def __init__(self, cluster: Cluster, events: Sequence[str], only: Collection[Ref], *, is_grouped: bool) -> None:
+        self._inventory = cluster.inventory
         self._workloads = cluster.inventory.workloads
         self._known: dict[Task, Examination] = {}
         numbers = {workload: number for number, workload in enumerate(self._workloads)}
@@ -272,6 +274,8 @@ class _Plan:
         if together and not together.unfinished:
             apart, together = {whole: together}, None
         counterexamples, unknown, reasons = self._judged(apart, together)
+        excuses = [excuse_peers(self._inventory, each.violation) for each in counterexamples]
+        counterexamples = [each for each, excuse in zip(counterexamples, excuses, strict=True) if excuse is None]
         violated = {each.violation.property for each in counterexamples}
         checked = violated.union(*[each.checked for each in apart.values()])
         order = dict.fromkeys([*PROPERTIES, *sorted(checked)])
@@ -284,7 +288,7 @@ class _Plan:
         notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
         counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
         states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
-        losses = dict.fromkeys([loss for each in apart.values() for loss in each.losses])
+        losses = dict.fromkeys([*[loss for each in apart.values() for loss in each.losses], *filter(None, excuses)])
         return Outcome(event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses))
 
     def _judged(

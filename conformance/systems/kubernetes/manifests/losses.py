@@ -11,9 +11,10 @@ from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Loss, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
@@ -78,6 +79,23 @@ def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
         if not workload.is_load and find_tied_claims(scope, workload):
             reason = "loses a pod together with its volume if their node or zone fails: no other pod can take over the volume"
             yield Loss("pods_placed", workload.ref, reason)
+
+
+def excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
+    """Return the outage of a headless Service as a loss, if it only joins workloads of one replica each.
+
+    Such a Service lets different components find each other. None stands in for another, so this is the outage of single pods.
+    """
+    problem, subject = inventory.problem, violation.subject
+    if violation.property != "available" or subject is None or problem.strict or problem.single_replicas:
+        return None
+    is_headless = any(ref_of(each) == subject and each["spec"].get("clusterIP") == "None" for each in inventory.services)
+    workloads = [each for each in inventory.workloads if each.ref in violation.workloads]
+    if not is_headless or len(workloads) < 2 or subject in inventory.reroutings:
+        return None
+    if any(each.ref.kind not in REPLICATED or each.replicas(()) > 1 for each in workloads):
+        return None
+    return Loss("available", subject, "is headless and only joins workloads of one pod each, which can all be down at once")
 
 
 def _is_tied(scope: Scope, number: int, failures: Sequence[str]) -> bool:

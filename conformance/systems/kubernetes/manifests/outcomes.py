@@ -146,7 +146,7 @@ class Note(NamedTuple):
 
 
 class Loss(NamedTuple):
-    """A property that a failure breaks for one object, wherever the pods are."""
+    """A property that fails for one object in a way that is only a note: see losses.py."""
 
     property: str
     subject: Ref

@@ -180,7 +180,7 @@ def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) ->
     for loss in outcome.losses:
         if properties.get(loss.property) is Verdict.HOLDS:
             del properties[loss.property]
-            not_judged[loss.property] = "it fails only by losses that no placement avoids: see the notes, or give --strict"
+            not_judged[loss.property] = "it fails only by the losses in the notes, which --strict makes violations"
     unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 

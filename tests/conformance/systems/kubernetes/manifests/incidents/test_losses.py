@@ -50,3 +50,15 @@ def test_two_zones_excuse_nothing_and_a_further_replica_is_no_fix(tmp_path):
 def test_a_pod_that_its_own_selector_keeps_in_the_zone_is_a_violation(tmp_path):
     [result] = explored(tmp_path, [workload(replicas=1, nodeSelector={ZONE: "a"})], "--event", "zone_loss", "--no-suggestions")
     assert result["properties"]["pods_placed"] == "violated"
+
+
+@pytest.mark.parametrize(("address", "verdict"), [({"clusterIP": "None"}, "holds"), ({}, "violated")])
+def test_a_headless_service_of_single_replicas_is_a_note(address, verdict, tmp_path):
+    peers = [workload(name, 1) for name in ("reader", "writer")]
+    for each in peers:
+        each["spec"]["template"]["metadata"]["labels"]["ring"] = "one"
+    ring = service("ring")
+    ring["spec"] |= {"selector": {"ring": "one"}, **address}
+    [result] = explored(tmp_path, [*peers, ring], "--event", "drain", "--no-suggestions")
+    assert result["verdict"] == verdict
+    assert result["properties"].get("available") != "holds"
