@@ -87,7 +87,10 @@ class Adviser:
         try:
             for chosen in self._working(counterexample, failures):
                 found.append(self._described(counterexample, chosen, place_of))
-                if len(found) == SUGGESTIONS_MAX or self._states > ALTERNATIVES_STATES_MAX:
+                # The user of a chart needs a change that its values can make, so an alternative is worth more.
+                lacks_values = self._finder is not None and not found[-1]["values"]
+                enough = STATES_MAX // 2 if lacks_values else ALTERNATIVES_STATES_MAX
+                if len(found) == SUGGESTIONS_MAX or self._states > enough:
                     break
         except LimitReached as limit:
             is_complete, reason = False, f"the search for one was stopped ({limit}); check this workload alone"
