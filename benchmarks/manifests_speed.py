@@ -53,7 +53,7 @@ def measure(name: str, objects: Sequence[Json], events: Sequence[str]) -> None:
 
 def build_large(kind: str, *, is_spread: bool, has_budget: bool) -> list[Json]:
     """Return a workload with its Service. The pods of a StatefulSet have a zonal volume each."""
-    spec = {"volumeClaimTemplates": [b.claim_template("zonal")]} if kind == "StatefulSet" else {}
+    spec: Json = {"volumeClaimTemplates": [b.claim_template("zonal")]} if kind == "StatefulSet" else {}
     workload = b.workload("web", REPLICAS, kind, pod=b.spread("web") if is_spread else {}, **spec)
     budgets = [b.budget("web", maxUnavailable=1)] if has_budget else []
     return [*b.nodes(6), workload, b.service("web"), *budgets]
