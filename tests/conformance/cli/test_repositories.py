@@ -128,6 +128,20 @@ def test_a_chart_is_rendered_with_further_values():
     assert result.chart == {"folder": "charts/web", "values": [*chart.values]}
 
 
+@needs_helm
+def test_a_chart_that_is_invalid_by_default_is_told_to_get_values():
+    write(CHART | {"charts/web/values.yaml": "replicas: -1"})
+    with pytest.raises(InvalidInput, match=r"templates/web\.yaml.*spec\.replicas.*give the values that it needs with --values"):
+        kubeproof.manifests("charts/web/Chart.yaml", events=["install"])
+
+
+def test_a_repository_of_accepted_releases_is_told_what_to_check():
+    release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: web}, spec: {interval: %s}}"
+    write({"staging/web.yaml": release % "1m", "production/web.yaml": release % "1h"})
+    with pytest.raises(InvalidInput, match=r"got none in production and staging; .*check those"):
+        kubeproof.manifests(".", accept=[{"property": "left_out", "reason": "their charts are checked"}])
+
+
 @needs_kustomize
 def test_each_application_meets_its_own_deployed_version():
     write(OVERLAYS, "old")

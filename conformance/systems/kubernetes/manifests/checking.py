@@ -98,7 +98,8 @@ def results_of(
         except InvalidInput as error:
             results.append(Result(application.name, KIND, Verdict.INVALID, message=str(error)))
     if not results:
-        raise InvalidInput(settings.subject, None, f"expected a workload, got none in {_name_some(empty)}")
+        advice = "if they only refer to charts or other repositories, check those, or the output of `helm template`"
+        raise InvalidInput(settings.subject, None, f"expected a workload, got none in {_name_some(empty)}; {advice}")
     return [_note_omitted(each, f"without workloads: {_name_some(empty)}") for each in results] if empty else results
 
 
@@ -142,6 +143,8 @@ def _check_application(
         return [_stopped(subject, limit, begun)]
     except OnlyLeftOut as error:
         return [Result(subject, KIND, Verdict.UNKNOWN, message=error.args[2])]
+    except InvalidInput as error:
+        raise _advise_values(application, error) from None
     for acceptance in inputs.accepted:
         # A misspelt name would otherwise accept nothing, without a word.
         _require_known(acceptance, [*PROPERTIES, LEFT_OUT, *[each.name for each in invariants]])
@@ -208,6 +211,15 @@ def _create_finder(
     if settings.command and (chart := find_chart(settings.command)):
         return ValuesFinder(chart, inputs.objects, partial(render_command, settings.command))
     return None
+
+
+def _advise_values(application: Application, error: InvalidInput) -> InvalidInput:
+    """Add advice to an error in a template. Many charts render an incomplete object until they get their values."""
+    where, line, problem = error.args
+    chart = application.chart
+    if chart is None or chart.values or not Path(where).is_relative_to(Path(chart.folder, "templates")):
+        return error
+    return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
 
 
 def _stopped(subject: str, limit: LimitReached, begun: float) -> Result:
