@@ -45,7 +45,7 @@ class WatchStream:
         key, end = self.probe.encode_range(name)
         self._stream.send_message(etcd.WatchCreateRequest(key, end, watch.start, progress_notify=True, prev_kv=True))
         if not self.wait(lambda: self._creating is None):
-            raise Violated(f"{watch} was not confirmed within {self.probe.timeout_s:g} s")
+            raise Undecided(f"{watch} was not confirmed within {self.probe.timeout_s:g} s (--timeout)")
         return watch
 
     def cancel(self, watch: Watch) -> None:
