@@ -12,7 +12,6 @@ from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.groups import describe_write
-from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Entry, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.oracles import Finding, ending_of, happened, invariant, of_rules
 from kubeproof.conformance.operators.tester import Comparison, InvariantJudge, Outcome, Task, Tester
@@ -28,18 +27,18 @@ class ComponentTester(Tester):
     """Runs the tasks of a controller manager or scheduler."""
 
     def __call__(self, task: Task) -> Outcome:
-        outcome = self._run(self.operator, task)
+        outcome = self._run(self.operator.command, task)
         record = outcome.record
         if task.last is not None or happened(record) != task.test.faults or is_starved(record):
             return outcome
         return outcome._replace(followers=self._find_followers(record), comparison=self._compare(task, outcome))
 
-    def _run(self, operator: Operator, task: Task) -> Outcome:
-        harness = self._get_harness(operator)
+    def _run(self, command: tuple[str, ...], task: Task) -> Outcome:
+        harness = self._get_harness()
         judge = _Judge(self.invariants, harness.objects, task)
-        record = harness.run(task.test, judge)
+        record = harness.run(task.test, judge, command)
         judge.check_states(record)
-        refinement = check_refinement(harness.objects, record.writes, operator.replaces)
+        refinement = check_refinement(harness.objects, record.writes, self.operator.replaces)
         record = record._replace(
             timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)),
             checked_rules=record.checked_rules | refinement.checked,
@@ -53,14 +52,13 @@ class ComponentTester(Tester):
         command = reference_command(
             self.operator.replaces, real.record.stale_lists, self.operator.command, find_version(real.record)
         )
-        operator = self.operator._replace(command=command)
-        twin = self._run(operator, task._replace(test=task.test._replace(startup=frozenset())))
+        twin = self._run(command, task._replace(test=task.test._replace(startup=frozenset())))
         if happened(twin.record) != task.test.faults:
             return None
         violated, of_twin = ({finding.property for finding in list_findings(each.record, each.broken)} for each in (real, twin))
         found = [f"only the component violates {name}" for name in sorted(violated - of_twin)]
         found += [f"only the reference violates {name}" for name in sorted(of_twin - violated)]
-        found += differences(real.record, twin.record, self._get_harness(operator).objects)
+        found += differences(real.record, twin.record, self._get_harness().objects)
         return Comparison(bool(violated) == bool(of_twin), found)
 
 

@@ -75,7 +75,7 @@ class Tester:
     def __init__(self, operator: Operator, invariants: Sequence[Invariant], accepted: frozenset[str], *, has_pairs: bool) -> None:
         self.operator, self.invariants, self.accepted = operator, invariants, accepted
         self._has_pairs = has_pairs
-        self._harnesses: dict[tuple[str, ...], Harness] = {}
+        self._harness: Harness | None = None
         self._prepared: Prepared | None = None
 
     def prepare(self) -> None:
@@ -89,7 +89,7 @@ class Tester:
         return vars(self) | {"_prepared": None}
 
     def __call__(self, task: Task) -> Outcome:
-        harness = self._get_harness(self.operator)
+        harness = self._get_harness()
         judge = _Judge(self, task, harness.objects)
         record = harness.run(task.test, judge)
         judge.check_states(record)
@@ -101,21 +101,19 @@ class Tester:
             return outcome
         return outcome._replace(record=record._replace(states=(), writes=(), timeline=()), is_clean=True, notes=notes)
 
-    def _get_harness(self, operator: Operator) -> Harness:
-        """Return this worker's harness for the operator, or for another command in the same cluster."""
+    def _get_harness(self) -> Harness:
         from kubeproof.conformance.operators.harness.runner import Harness
 
-        if not self._harnesses:
+        if self._harness is None:
             _become_worker()
-        if operator.command not in self._harnesses:
             # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
             # private, and must outlast the task.
             of_task, tempfile.tempdir = tempfile.tempdir, None
             try:
-                self._harnesses[operator.command] = Harness(operator, self._prepared)
+                self._harness = Harness(self.operator, self._prepared)
             finally:
                 tempfile.tempdir = of_task
-        return self._harnesses[operator.command]
+        return self._harness
 
     def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
         from kubeproof.conformance.operators.harness.faults import second_faults

@@ -39,17 +39,21 @@ class Harness:
         """The objects of the cluster after the setup."""
         return self._prepared.snapshot.objects
 
-    def run(self, test: OperatorTest, judge: Judge | None = None) -> Record:
-        """Run a test. No process of it is left afterwards. Raises InvalidInput if the command cannot be executed."""
+    def run(self, test: OperatorTest, judge: Judge | None = None, command: tuple[str, ...] = ()) -> Record:
+        """Run a test, with the operator's command or another one. No process of it is left afterwards.
+
+        Raises InvalidInput if the command cannot be executed.
+        """
+        operator = self._operator._replace(command=command or self._operator.command)
         begun, prepared = time.process_time(), self._prepared
-        cluster = Cluster(self._operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
+        cluster = Cluster(operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
         cluster.converge()
-        loop = EventLoop(cluster.wall if self._operator.command[0] == REFERENCE else None)
+        loop = EventLoop(cluster.wall if operator.command[0] == REFERENCE else None)
         with (
             TemporaryDirectory(dir=self._guard.folder, ignore_cleanup_errors=True) as folder,
             asyncio.Runner(loop_factory=lambda: loop) as runner,
         ):
-            site = Site(self._operator, self._guard, Path(folder), self._identity, self._tls)
+            site = Site(operator, self._guard, Path(folder), self._identity, self._tls)
             play = Play(loop, site, cluster, prepared.token, test, judge)
             runner.run(play.run())
         record = play.record()
