@@ -24,7 +24,6 @@ from kubeproof.impl.apiserver.users import ADMIN
 from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event
 from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.client.process import Requests
-from kubeproof.impl.client.requests import collection_of
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.controllers.fixes import Fixes
@@ -132,7 +131,7 @@ class InProcess:
                 request = work.send(await self._send(request))
 
     async def _send(self, request: Request) -> Response:
-        if collection_of(request.path)[0].plural == "events":
+        if request.method in ("POST", "PUT", "PATCH") and attributes_of(request, ADMIN).resource == "events":
             return Response(201, {})  # No fault happens at an Event and no record has one, but they are a third of all writes.
         await self._is_running.wait()
         _, response = await self._endpoint.answer(request)
