@@ -68,7 +68,7 @@ class Operator(NamedTuple):
     """What runs during the setup only, since the command stands in for it: kube-scheduler, kube-controller-manager, or
     controllers by their names in `--controllers`."""
     configuration: str = ""
-    """The text of the file that the placeholder `{configuration}` names. It may contain `{kubeconfig}`."""
+    """A scheduler's configuration as JSON: the file that `{configuration}` names. It may contain `{kubeconfig}`."""
 
     @property
     def title(self) -> str:

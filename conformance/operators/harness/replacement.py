@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Sequence
 from contextlib import suppress
@@ -25,6 +26,7 @@ class Replacement:
         self.names = frozenset({*operator.replaces, *controllers})
         self.actors = frozenset({ACCOUNTS[name] for name in controllers} | ({SCHEDULER} & self.names))
         """The same as rules know them."""
+        self.scheduler_names = list_profiles(operator.configuration)
         self.node_grace_s = DEFAULT.node_monitor_grace_period
         """The time without a heartbeat after which a node is unreachable."""
         if NODE_LIFECYCLE in self.names:
@@ -42,6 +44,12 @@ class Replacement:
         if SCHEDULER in self.actors:
             return SCHEDULER
         return min(self.actors) if len(self.actors) == 1 else CONTROLLER_MANAGER
+
+
+def list_profiles(configuration: str) -> tuple[str, ...]:
+    """Return the names of the profiles in a scheduler's configuration, which is JSON or empty."""
+    profiles = json.loads(configuration or "{}").get("profiles") or [{}]
+    return tuple(str(profile.get("schedulerName", "default-scheduler")) for profile in profiles)
 
 
 def find_node_flags(command: Sequence[str]) -> dict[str, str]:

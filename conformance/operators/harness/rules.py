@@ -54,7 +54,7 @@ class Rules:
         self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write], wall: WallClock
     ) -> None:
         self._wall = wall
-        flags = Flags(replacement.node_grace_s, POD_ADDRESSES)
+        flags = Flags(replacement.node_grace_s, POD_ADDRESSES, replacement.scheduler_names)
         self.history = History(wall.read(), cloud, {each.name: each for each in machines}, flags=flags)
         for write in creations:
             self.history.add(write)

@@ -7,7 +7,8 @@ import pytest
 
 from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_flags, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
-from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
+from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator
+from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.hazards import OF_FAULTS, Hazard
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -104,3 +105,10 @@ def test_a_wrong_hazard_is_invalid_at_its_line(tmp_path, hazard, problem):
     file.write_text(f"steps: [{{lose-pod: {{name: a}}}}]\nhazards:\n  few: {hazard}\n")
     with pytest.raises(InvalidInput, match=problem):
         read_plan(str(file))
+
+
+def test_the_rules_know_the_profiles_of_a_configuration():
+    configuration = json.dumps({"profiles": [{"schedulerName": "packer"}, {}]})
+    operator = Operator(("scheduler",), (), (), replaces=("kube-scheduler",))
+    assert Replacement(operator).scheduler_names == ("default-scheduler",)
+    assert Replacement(operator._replace(configuration=configuration)).scheduler_names == ("packer", "default-scheduler")
