@@ -217,7 +217,9 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
             yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
             break
     failed = [each.failure.record for each in campaign.ledger.having(Status.CONFIRMED) if each.failure and not each.case.faults]
-    if failed and not campaign.stopped_by and not any(each.denied for each in failed):
+    if failed and not campaign.reference.expected:
+        yield "what fails without a fault is not counted again in the tests with faults"
+    elif failed and not campaign.stopped_by and not any(each.denied for each in failed):
         yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     if samples and not any(record.elects_leader for record in samples):
         yield f"`pause` and `freeze` do not apply: {campaign.operator.title} elects no leader"

@@ -42,7 +42,7 @@ def operator_lines(result: Result) -> list[str]:
 
 
 def _group(group: Mapping[str, Any]) -> Iterator[str]:
-    yield f"{group['id']}{' (did not recur)' * (group['verdict'] != Verdict.VIOLATED)}: {group['effect']}"
+    yield f"{group['id']}{' (not confirmed by a replay)' * (group['verdict'] != Verdict.VIOLATED)}: {group['effect']}"
     alike = [f"{len(group['faults']):,} tests have this effect: {', '.join(group['kinds'])}"] if group["faults"][1:] else []
     parts = {
         "fault": [group["fault"] or "none", *alike],

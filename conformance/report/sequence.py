@@ -129,7 +129,7 @@ class _Drawing:
             return
         if after := request.get("object"):
             before = self._objects.get(_identify(after))
-            if before or request["method"] == "POST":
+            if clause.verb != "evict" and (before or request["method"] == "POST"):
                 clause = sentences.of_change(before, after)
             if (phase := after.get("status", {}).get("phase")) in ("Succeeded", "Failed") and request["controller"] == "kubelet":
                 clause = sentences.Clause("mark", sentences.name_of(after), phase.lower())
