@@ -17,10 +17,6 @@ hazards:
     effect: A former leader shrinks a ReplicaSet by the cached availability of the others, beyond maxUnavailable.
     see: findings/former-leader.md
   availability: *unavailable
-  rolling_update:
-    when: [former-leader]
-    effect: A former leader enlarges a ReplicaSet of a Deployment that recreates, although another one has pods.
-    see: findings/former-leader.md
 
   # StatefulSets
   stateful_set:
@@ -88,9 +84,3 @@ hazards:
     effect: A scheduler that has not observed the binding of another one uses the same capacity again.
     see: findings/former-leader.md
   conditional_binding: *overcommitted
-  filters: &disregarded
-    when: [former-leader, stale-restart]
-    effect: A scheduler that has not observed the binding of another one disregards the ports and anti-affinity of that pod.
-    see: findings/former-leader.md
-  ports_are_exclusive: *disregarded
-  anti_affinity_is_kept: *disregarded
