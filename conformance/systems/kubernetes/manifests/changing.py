@@ -235,7 +235,8 @@ def _find_claims_without_class(old: Release, new: Release, pruned: set[Ref]) -> 
         for ref, spec in _find_claims(each):
             class_ = Ref("StorageClass", "", spec.get("storageClassName", ""))
             if class_ in pruned:
-                yield Missing(Reference(ref), f"the change removes {class_} of {ref}", is_left_behind=ref in deployed)
+                message = f"the change removes {class_} of {ref}"
+                yield Missing(Reference(ref), message, is_left_behind=ref in deployed, class_=class_)
 
 
 def _find_claims(found: Found) -> Iterator[tuple[Ref, Json]]:

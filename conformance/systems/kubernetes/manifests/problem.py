@@ -24,6 +24,8 @@ class Missing:
     message: str
     is_left_behind: bool = False
     """Whether a cluster that had the deployed version keeps it, so that only an installation lacks it."""
+    class_: Ref | None = None
+    """The StorageClass that is removed, if the reference is a claim that cannot be provisioned without it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ import yaml
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import describe_unexplored
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, named
 from kubeproof.impl.apiserver.patches.merge import merged
@@ -60,9 +61,8 @@ def _translate_fixes(violation: Json, stand_ins: Sequence[StandIn]) -> Json:
     owners = {each.owner for each in stand_ins if named(each.ref.kind, each.ref.name, each.ref.namespace) in concerned}
     for stand_in in stand_ins:
         if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation["property"])):
-            what = f"in {stand_in.owner}, {fix} (not explored)"
-            unexplored: Json = {"keeps_guarantee": False, "drawback": None, "patch": "", "values": None, "explored_with": []}
-            suggestions.append({"what": what, **unexplored})
+            what = f"in {stand_in.owner}, {fix}"
+            suggestions.append(describe_unexplored(what))
     reason = None if suggestions else violation["why_no_suggestion"]
     if violation["suggestions"] and not suggestions:
         reason = f"no known field of the custom object would {violation['suggestions'][0]['what']}, and nothing else"

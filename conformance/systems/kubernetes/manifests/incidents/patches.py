@@ -30,3 +30,15 @@ def contains(value: Any, patch: Any) -> bool:
     if isinstance(patch, dict):
         return isinstance(value, dict) and all(contains(value.get(name), each) for name, each in patch.items())
     return bool(value == patch)
+
+
+def describe_unexplored(what: str) -> Json:
+    """Return a suggestion that has no patch, as it stands in a result."""
+    return {
+        "what": f"{what} (not explored)",
+        "keeps_guarantee": False,
+        "drawback": None,
+        "patch": "",
+        "values": None,
+        "explored_with": [],
+    }

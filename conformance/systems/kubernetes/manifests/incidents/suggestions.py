@@ -21,10 +21,11 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.change_remedies import advise_on_change
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, derive_patch
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, derive_patch, describe_unexplored
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
@@ -82,6 +83,8 @@ class Adviser:
 
     def suggest(self, counterexample: Counterexample, place_of: Callable[[Ref], str]) -> Advice:
         """Return what to change, or why nothing was found."""
+        if advice := dict.fromkeys(advise_on_change(counterexample, self._problem)):
+            return Advice([*map(describe_unexplored, advice)], suggestions_complete=True)
         found: list[Json] = []
         failures: list[str] = []
         try:

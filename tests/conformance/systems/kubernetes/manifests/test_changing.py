@@ -306,3 +306,44 @@ def test_reductions_change_no_finding_of_a_change(tmp_path, seed):
         random.choice(["rollout", "rollout", "drain", "node_loss"]),
     )
     assert findings(problem, event, ALL) == findings(problem, event, NONE) is not None
+
+
+def list_fixes(tmp_path, old, new):
+    """The first suggestion for each violation of the rollout."""
+    files = saved(tmp_path, new, "new.yaml"), "--from", saved(tmp_path, old, "old.yaml")
+    [result] = results("manifests", *files, "--event", "rollout", "--nodes", 2, "--jobs", 1)
+    assert result["violations"]
+    return [each["suggestions"][0]["what"] for each in result["violations"]]
+
+
+@pytest.mark.parametrize("name", ["account", "priority", "claim", "variable", "volume"])
+def test_the_fix_for_a_pruned_object_is_to_keep_it(tmp_path, name):
+    thing, use, _ = deepcopy(REQUIRED[name])
+    for fix in list_fixes(tmp_path, [web(**use), thing], [web("2", **use)]):
+        assert fix.startswith(f"keep {thing['kind']} thing in the new version, or update the pod templates")
+
+
+SCALED = [b.autoscaler("web", 3, 4), b.budget("web", minAvailable=2)]
+KEPT = {
+    "the key key of ConfigMap thing": (
+        [web(**variable("configMap")), CONFIG],
+        [web("2", **variable("configMap")), plain("ConfigMap", data={"other": "a"})],
+    ),
+    "keep StorageClass disks": ([database(), storage_class()], [database(replicas=2)]),
+    "keep replicas in Deployment web, at 3 or more": ([web(replicas=3), *SCALED], [web(replicas=None), *SCALED]),
+    "keep replicas: 3": ([web(replicas=3), SCALED[1]], [web(replicas=None), SCALED[1]]),
+    "name of the port": ([web(ports=ports("http")), service("http")], [web("2", ports=ports("web")), service("web")]),
+    "both the old and the new pods": ([web(), service()], [web(labels={"tier": "a"}), service(selector={"tier": "a"})]),
+}
+
+
+@pytest.mark.parametrize("said", KEPT)
+def test_the_fix_for_a_change_says_what_to_keep(tmp_path, said):
+    assert all(said in fix for fix in list_fixes(tmp_path, *KEPT[said]))
+
+
+def test_fewer_replicas_are_not_blamed_for_the_outage_of_a_strategy(tmp_path):
+    new = web("2")
+    new["spec"]["strategy"] = {"type": "Recreate"}
+    [fix] = list_fixes(tmp_path, [web(replicas=3), service()], [new, service()])
+    assert fix == "roll out Deployment web with maxSurge: 1 and maxUnavailable: 0"
