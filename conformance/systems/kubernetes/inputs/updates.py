@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from typing import Any
 
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Found
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge
+from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client import requests
 
@@ -18,6 +22,13 @@ RECREATED = {
     "kustomize.toolkit.fluxcd.io/force": "enabled",
 }
 """Annotations, each with a part of its value, for which an object is deleted and created instead of updated."""
+FIELDS_SHOWN = 5
+REPLACEMENTS = {
+    "StatefulSet": "first delete the StatefulSet with --cascade=orphan, which leaves its pods and claims as they are",
+    "PersistentVolumeClaim": "move the data to a claim with another name",
+    "PersistentVolume": "move the data to a volume with another name",
+}
+"""How to change an immutable field of the kinds whose plain deletion would lose pods or data."""
 
 
 def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> None:
@@ -36,9 +47,20 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> Non
     if new.kind.name == "Service":
         value = _keep_address(value, deployed.value, new.value)
     metadata = live["metadata"] | {name: value["metadata"].get(name, {}) for name in ("labels", "annotations")}
-    response = server.handle(requests.replace(path, value | {"metadata": metadata}))
-    if response.code >= 300:
-        raise admission.rejection(new, response, "cannot replace the deployed version: ")
+    value = value | {"metadata": metadata}
+    response = _try_update(server, path, value)
+    if response.code < 300:
+        return
+    error = admission.rejection(new, response, "cannot replace the deployed version: ")
+    fields = [*_find_rejected(server, path, live, value, response)]
+    if not fields or not _can_be_created(server, new, value):
+        raise error
+    if len(fields) > FIELDS_SHOWN:
+        fields[FIELDS_SHOWN:] = [counted(len(fields) - FIELDS_SHOWN, "other field")]
+    replacement = REPLACEMENTS.get(new.kind.name, f"first delete the {new.kind.name}")
+    where, line, problem = error.args
+    advice = f"The versions differ in {listed(fields)}: keep what is deployed, or {replacement}"
+    raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}")
 
 
 def has_annotation(value: Object, parts: dict[str, str]) -> bool:
@@ -47,6 +69,44 @@ def has_annotation(value: Object, parts: dict[str, str]) -> bool:
     if not isinstance(annotations, dict):
         return False
     return any(name in annotations and part in str(annotations[name]).lower() for name, part in parts.items())
+
+
+def _try_update(server: Alone, path: str, value: Object) -> Response:
+    return server.handle(requests.replace(path, value)._replace(query={"dryRun": "All"}))
+
+
+def _can_be_created(server: Alone, new: Found, value: Object) -> bool:
+    """Whether deleting the deployed object would help. The server validates an object before it finds its name taken."""
+    metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace")}
+    fresh = admission.without_addresses(new.value) | {"metadata": metadata}
+    return admission.create(server, new.kind, fresh, is_dry=True).code in (201, 409)
+
+
+def _find_rejected(server: Alone, path: str, live: Object, value: Object, response: Response) -> Iterator[str]:
+    """Yield the changed fields that a response objects to. If it only names `spec`, each part of that is tried alone."""
+    causes = [each.get("field", "") for each in (response.body.get("details") or {}).get("causes", ())]
+    if "spec" in causes:
+        causes.remove("spec")
+        before, after = live["spec"], value["spec"]
+        for name in before | after:
+            alone = live | {"spec": before | {name: after.get(name)}}
+            if before.get(name) != after.get(name) and _try_update(server, path, alone).code >= 300:
+                causes.append(f"spec.{name}")
+    for name in value:
+        for field in _list_differences(live.get(name), value[name], name):
+            if any(field == cause or field.startswith((f"{cause}.", f"{cause}[")) for cause in causes):
+                yield field
+
+
+def _list_differences(old: Any, new: Any, field: str) -> Iterator[str]:
+    if isinstance(old, dict) and isinstance(new, dict):
+        for name in old | new:
+            yield from _list_differences(old.get(name), new.get(name), f"{field}.{name}")
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        for index, (before, after) in enumerate(zip(old, new, strict=True)):
+            yield from _list_differences(before, after, f"{field}[{index}]")
+    elif old != new:
+        yield field
 
 
 def _is_recreated(deployed: Found, new: Found) -> bool:

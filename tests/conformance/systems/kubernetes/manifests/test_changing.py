@@ -122,6 +122,30 @@ def test_an_update_that_the_api_server_rejects(tmp_path, name):
         kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        (
+            database(),
+            database("2Gi", replicas=2),
+            r"in spec.volumeClaimTemplates\[0\].spec.resources.requests.storage: .*=orphan",
+        ),
+        (job("1"), job("2"), r"in spec.template.spec.containers\[0\].image: keep what is deployed, or first delete the Job"),
+        (claim(), claim(class_="other"), "in spec.storageClassName: .* another name"),
+        (binding("a"), binding("b"), "in roleRef.name: "),
+    ],
+)
+def test_a_rejected_update_names_the_fields_and_the_remedy(tmp_path, old, new, said):
+    with pytest.raises(kubeproof.InvalidInput, match=f"The versions differ {said}"):
+        kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
+
+
+def test_deleting_is_not_advised_for_an_object_that_is_invalid_by_itself(tmp_path):
+    with pytest.raises(kubeproof.InvalidInput, match=r"spec\.replicas") as raised:
+        kubeproof.manifests(saved(tmp_path, [database(replicas=-1)], "new.yaml"), deployed=saved(tmp_path, [database()]))
+    assert "delete" not in str(raised.value)
+
+
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_an_update_that_the_api_server_accepts(change, name):
     old, new = ACCEPTED[name]
