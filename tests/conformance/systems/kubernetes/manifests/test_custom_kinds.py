@@ -94,6 +94,22 @@ def test_keda_scales_a_rollout(least, verdict):
 
 
 @pytest.mark.parametrize(
+    ("annotations", "least", "verdict"),
+    [
+        ({"paused-replicas": "1"}, 2, "violated"),
+        ({"paused-replicas": "2", "paused": "true"}, 1, "holds"),
+        ({"paused-replicas": "0"}, 2, "unknown"),
+        ({"paused-replicas": "few"}, 2, "unknown"),
+        ({"paused": "true"}, 2, "unknown"),
+    ],
+)
+def test_keda_pauses_at_a_number_of_replicas(annotations, least, verdict):
+    spec = {"scaleTargetRef": {"name": "web"}, "minReplicaCount": least}
+    prefixed = {f"autoscaling.keda.sh/{name}": text for name, text in annotations.items()}
+    assert check("drain", WEB, BUDGET, custom("ScaledObject.keda.sh", spec, annotations=prefixed)).verdict == verdict
+
+
+@pytest.mark.parametrize(
     ("spec", "verdict"),
     [({"instances": 1}, "violated"), ({"instances": 1, "enablePDB": False}, "holds"), ({"instances": 2}, "unknown")],
 )
