@@ -42,3 +42,23 @@ def describe_unexplored(what: str) -> Json:
         "values": None,
         "explored_with": [],
     }
+
+
+def derive_container_patch(old: Json, new: Json) -> Json:
+    """Return a strategic merge patch of a workload, which has only the name and the changes of each changed container."""
+    patch: Json = derive_patch(old, new)
+    pod = patch["spec"]["template"]["spec"]
+    for field in pod:
+        pairs = zip(old["spec"]["template"]["spec"][field], pod[field], strict=True)
+        pod[field] = [{"name": after["name"], **derive_patch(before, after)} for before, after in pairs if before != after]
+    return patch
+
+
+def changes_only_containers(old: Json, new: Json) -> bool:
+    """Return whether two versions of a workload differ in their containers, and in nothing else."""
+    patch = derive_patch(old, new)
+    for name in ("spec", "template", "spec"):
+        if patch.keys() != {name}:
+            return False
+        patch = patch[name]
+    return bool(patch.keys() <= {"containers", "initContainers"})

@@ -71,13 +71,14 @@ def check_manifests(
     compared = [each for each in outcomes if only_new or not (events or applies_change(each.event))]
     counterexamples = [each for outcome in compared for each in outcome.counterexamples]
     inherited = find_inherited(problem, inputs.former_change, counterexamples, limits, executor)
+    stand_ins = {each.ref for each in inputs.stand_ins}
     reporter = _Reporter(
         subject,
         inputs,
         problem,
         inherited,
         out,
-        Adviser(problem, exploration.outcomes, limits, executor, finder) if suggest else None,
+        Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest else None,
     )
     restricted = [restrict(each, inputs.left_out, inputs.stand_ins, inputs.accepted) for each in outcomes]
     return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from heapq import heappop, heappush
@@ -25,7 +25,13 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.change_remedie
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import job_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import ending, named
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, derive_patch, describe_unexplored
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import (
+    Changes,
+    changes_only_containers,
+    derive_container_patch,
+    derive_patch,
+    describe_unexplored,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
@@ -71,8 +77,10 @@ class Adviser:
         limits: Limits,
         executor: Executor | None = None,
         finder: ValuesFinder | None = None,
+        stand_ins: Collection[Ref] = (),
     ) -> None:
         self._finder = finder
+        self._stand_ins = stand_ins
         self._problem, self._limits, self._executor = problem, limits, executor
         self._objects = {ref_of(value): value for value in problem.objects}
         self._asked = {each.event: each for each in outcomes}
@@ -235,6 +243,11 @@ class Adviser:
                 comment, body = f"delete {where}", {"$patch": "delete"}
             elif old is None:
                 comment, body = "a new object", {name: each for name, each in new.items() if name not in head}
+            elif ref not in self._stand_ins and changes_only_containers(old, new):  # Custom kinds have no strategic merge.
+                comment, body = (
+                    f"merge into {where}, by the container's name (--type strategic)",
+                    derive_container_patch(old, new),
+                )
             else:
                 comment, body = f"merge into {where}", derive_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.

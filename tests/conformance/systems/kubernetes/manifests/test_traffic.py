@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -12,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import explo
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import find_hazards
 from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.systems.kubernetes.manifests.incidents.shops import explored
 from tests.conformance.systems.kubernetes.manifests.mechanisms import cron_job, explain, read, service, violated
 from tests.conformance.systems.kubernetes.manifests.test_events import outcome
 
@@ -66,6 +68,14 @@ def test_a_hazard_is_a_note_unless_it_is_forbidden():
 )
 def test_each_hazard_has_a_fix(hazard, fix):
     assert fix in explain(OBJECTS, "install", hazard, forbidden=(hazard,))[1][0]
+
+
+@pytest.mark.parametrize(("hazard", "handler"), [("no_readiness_probe", PROBE), ("no_pre_stop", PRE_STOP)])
+def test_the_patch_of_a_container_has_only_its_name_and_the_handler(tmp_path, hazard, handler):
+    [result] = explored(tmp_path, [web({}, SERVING), service("web")], "--event", "install", "--forbid", hazard)
+    patch = result["suggestions"][0]["patch"]
+    assert "--type strategic" in patch
+    assert yaml.safe_load(patch)["spec"] == {"template": {"spec": {"containers": [{"name": "c1", **handler}]}}}
 
 
 def test_an_unknown_hazard_is_invalid():
