@@ -50,6 +50,14 @@ def derive_problem(problem: Problem, event: str, *, is_at_minimum: bool) -> Prob
     return _scale_to_minimum(problem) if is_at_minimum else problem
 
 
+def is_installed_at_minimum(problem: Problem, event: str, workloads: Collection[Ref]) -> bool:
+    """Return whether one of some workloads starts an event at its autoscaler's minimum, without having been scaled down."""
+    objects = problem.objects if _starts_after_change(problem, event) else _get_installed(problem)
+    limits = limits_of(objects)
+    specs = {ref_of(each): each.get("spec", {}) for each in objects}
+    return any(ref in limits and specs.get(ref, {}).get("replicas") == limits[ref][0] for ref in workloads)
+
+
 def _apply_change(problem: Problem) -> Problem:
     """Return the problem in which the new version has replaced the deployed one.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
-from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
+from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor, InProcess
@@ -142,6 +142,8 @@ class _Reporter:
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 runs.write(file, source, problem, counterexample, places)
         advice = self.adviser.suggest(counterexample, self._where) if self.adviser else Advice([])
+        if is_installed_at_minimum(self.problem, counterexample.event, counterexample.violation.workloads):
+            counterexample = replace(counterexample, is_at_minimum=True)
         return {**incident(counterexample, places), "counterexample": run, **advice._asdict()}
 
     def _file_name(self, counterexample: Counterexample) -> str:

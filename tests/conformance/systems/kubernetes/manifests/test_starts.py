@@ -41,3 +41,10 @@ def test_a_violation_at_the_minimum_replays_and_is_fixed_by_a_higher_one(tmp_pat
     assert "at the autoscaler's minimum" in result["violations"][0]["start"]["sentence"]
     assert any("minReplicas: 3" in each["patch"] and "maxReplicas" not in each["patch"] for each in result["suggestions"])
     assert results("check", result["counterexample"])[0]["property"] == "drain_ends"
+
+
+@pytest.mark.parametrize(("replicas", "is_said"), [(1, True), (2, True), (3, False)])
+def test_a_workload_that_is_installed_at_the_minimum_is_said_to_be(tmp_path, replicas, is_said):
+    objects = [b.workload("web", replicas), b.budget("web", maxUnavailable=0), b.autoscaler("web", 2, 5)]
+    [result] = explored(tmp_path, objects, "--event", "drain", "--no-suggestions")
+    assert ("at the autoscaler's minimum" in result["violations"][0]["start"]["sentence"]) == is_said
