@@ -36,8 +36,8 @@ hazards:
     effect: A former leader creates a pod for a node to which its successor has given one.
     see: findings/former-leader.md
   daemons_stay_available:
-    when: [former-leader]
-    effect: Two leaders each delete a pod of another node for a rollout, beyond maxUnavailable.
+    when: [former-leader, stale-error]
+    effect: Two leaders, or one whose deletion has timed out, delete pods of several nodes for a rollout, beyond maxUnavailable.
     see: findings/former-leader.md
 
   # Jobs

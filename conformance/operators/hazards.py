@@ -7,7 +7,7 @@ from typing import Literal, NamedTuple, get_args
 
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
 
-Condition = Literal["former-leader", "stale-cache", "restart", "stale-restart", "error", "always"]
+Condition = Literal["former-leader", "stale-cache", "restart", "stale-restart", "error", "stale-error", "always"]
 CONDITIONS: tuple[Condition, ...] = get_args(Condition)
 OF_FAULTS: Mapping[FaultKind, tuple[Condition, ...]] = {
     "kill-before": ("restart",),
@@ -35,4 +35,7 @@ class Hazard(NamedTuple):
 
     def is_expected(self, faults: Iterable[Fault]) -> bool:
         """Whether these faults bring about one of its conditions."""
-        return "always" in self.when or any(self.when.intersection(OF_FAULTS[fault.kind]) for fault in faults)
+        met = {condition for fault in faults for condition in OF_FAULTS[fault.kind]}
+        if {"stale-cache", "error"} <= met:
+            met.add("stale-error")
+        return "always" in self.when or bool(self.when & met)

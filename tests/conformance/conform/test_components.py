@@ -112,3 +112,10 @@ def test_the_rules_know_the_profiles_of_a_configuration():
     operator = Operator(("scheduler",), (), (), replaces=("kube-scheduler",))
     assert Replacement(operator).scheduler_names == ("default-scheduler",)
     assert Replacement(operator._replace(configuration=configuration)).scheduler_names == ("packer", "default-scheduler")
+
+
+def test_a_hazard_may_need_both_a_stale_cache_and_an_error():
+    hazard = Hazard(frozenset({"stale-error"}), "")
+    assert hazard.is_expected([Fault("lag", 1), Fault("lose-response", 1)])
+    assert not hazard.is_expected([Fault("lag", 1), Fault("hold", 1)])
+    assert not hazard.is_expected([Fault("reject", 1)])

@@ -34,6 +34,6 @@ hazards:
     effect: A former leader creates a pod for a node to which its successor has given one.
     see: findings/former-leader.md
   one_pod_serves:
-    when: [former-leader]
-    effect: Two leaders each delete the pod of another node, so that none serves.
+    when: [former-leader, stale-error]
+    effect: Two leaders, or one whose deletion has timed out, delete the pods of both nodes, so that none serves.
     see: findings/former-leader.md
