@@ -139,6 +139,27 @@ def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]
             yield f"{target} exists: the new version uses it, and neither version has it"
 
 
+def note_server_side_apply(old: Release, new: Release) -> Iterator[str]:
+    """Yield the updates that only server-side apply rejects.
+
+    It keeps a defaulted `rollingUpdate`, which no manager owns. Kubernetes 1.34.3 does so even if the manifest sets it to null.
+    """
+    deployed = {each.ref: each for each in old.objects}
+    for each in new.objects:
+        before = deployed.get(each.ref)
+        if not before or each.kind.name != "Deployment" or each.is_saved or _is_stand_in(each):
+            continue
+        if (before.value["spec"]["strategy"]["type"], each.value["spec"]["strategy"]["type"]) != ("RollingUpdate", "Recreate"):
+            continue
+        strategy = _get_mapping(_get_mapping(read_last_applied(before) or {}, "spec"), "strategy")
+        if not strategy.get("rollingUpdate"):
+            yield (
+                f"{each.ref} changes to Recreate, which server-side apply (Helm 4, Flux, kubectl apply --server-side) rejects "
+                "while it has a defaulted rollingUpdate: first release a version that sets maxSurge and maxUnavailable, "
+                "or change the strategy once with kubectl patch and `rollingUpdate: null`"
+            )
+
+
 def _needs_other_nodes(old: Json, new: Json) -> bool:
     before, after = template_of(old), template_of(new)
     if not before or not after:

@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     is_pruned,
     keeps_replicas,
     merge_workloads,
+    note_server_side_apply,
     require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
@@ -71,6 +72,7 @@ class Inputs:
     """What applying the deployed version once more would do."""
     stand_ins: tuple[StandIn, ...] = ()
     left_out: tuple[LeftOut, ...] = ()
+    notes: tuple[str, ...] = ()
 
     def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """The user's reason to accept a violation that concerns these objects; None if it is not accepted."""
@@ -158,6 +160,7 @@ def read_inputs(
         former_change=derive_change(releases[0], releases[0]),
         stand_ins=tuple(expansion.stand_ins),
         left_out=tuple(expansion.left_out),
+        notes=tuple(note_server_side_apply(*releases)),
     )
 
 

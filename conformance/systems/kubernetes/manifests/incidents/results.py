@@ -64,7 +64,7 @@ def check_manifests(
     notes = [note for each in outcomes for note in _list_notes(each, problem)]
     basis = {
         "chart": {"folder": chart.folder, "values": [*chart.values]} if chart else None,
-        "notes": _remarks(dict.fromkeys([*notes, *exploration.notes])),
+        "notes": [*inputs.notes, *_remarks(dict.fromkeys([*notes, *exploration.notes]))],
         "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     }

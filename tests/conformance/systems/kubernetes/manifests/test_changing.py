@@ -371,3 +371,13 @@ def test_fewer_replicas_are_not_blamed_for_the_outage_of_a_strategy(tmp_path):
     new["spec"]["strategy"] = {"type": "Recreate"}
     [fix] = list_fixes(tmp_path, [web(replicas=3), service()], [new, service()])
     assert fix == "roll out Deployment web with maxSurge: 1 and maxUnavailable: 0"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_noted"),
+    [({}, {}, True), ({}, {"rollingUpdate": None}, True), (b.rolling(1, 0), {}, False), ({"type": "Recreate"}, {}, False)],
+)
+def test_a_change_that_server_side_apply_rejects_is_a_note(change, old, new, is_noted):
+    result = change([b.workload("web", 1, strategy=old)], [b.workload("web", 1, strategy={"type": "Recreate", **new})])
+    assert result["verdict"] == "holds"
+    assert any("server-side apply" in each for each in result["notes"]) == is_noted
