@@ -22,6 +22,7 @@ RECREATED = {
     "kustomize.toolkit.fluxcd.io/force": "enabled",
 }
 """Annotations, each with a part of its value, for which an object is deleted and created instead of updated."""
+NOT_REPLACED = "cannot replace the deployed version: "
 FIELDS_SHOWN = 5
 REPLACEMENTS = {
     "StatefulSet": "first delete the StatefulSet with --cascade=orphan, which leaves its pods and claims as they are",
@@ -51,7 +52,7 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> Non
     response = _try_update(server, path, value)
     if response.code < 300:
         return
-    error = admission.rejection(new, response, "cannot replace the deployed version: ")
+    error = admission.rejection(new, response, NOT_REPLACED)
     fields = [*_find_rejected(server, path, live, value, response)]
     if not fields or not _can_be_created(server, new, value):
         raise error

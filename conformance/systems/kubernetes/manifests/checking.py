@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import Applica
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NOT_REPLACED
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
@@ -217,6 +218,8 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     """Add advice to an error in a template. Many charts render an incomplete object until they get their values."""
     where, line, problem = error.args
     chart = application.chart
+    if NOT_REPLACED in problem:  # The cause is the deployed version, and not a missing value.
+        return error
     if chart is None or chart.values or not Path(where).is_relative_to(Path(chart.folder, "templates")):
         return error
     return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")

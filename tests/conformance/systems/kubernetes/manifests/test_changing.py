@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from copy import deepcopy
 from random import Random
 
@@ -138,6 +139,17 @@ def test_an_update_that_the_api_server_rejects(tmp_path, name):
 def test_a_rejected_update_names_the_fields_and_the_remedy(tmp_path, old, new, said):
     with pytest.raises(kubeproof.InvalidInput, match=f"The versions differ {said}"):
         kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
+
+
+@pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
+def test_a_rejected_update_of_a_chart_is_not_blamed_on_its_values(tmp_path):
+    for name, size in (("old", "1Gi"), ("new", "2Gi")):
+        (tmp_path / name / "templates").mkdir(parents=True)
+        (tmp_path / name / "Chart.yaml").write_text("{apiVersion: v2, name: db, version: 1.0.0}")
+        saved(tmp_path / name / "templates", [database(size)])
+    with pytest.raises(kubeproof.InvalidInput, match="--cascade=orphan") as raised:
+        kubeproof.manifests(tmp_path / "new", deployed=tmp_path / "old")
+    assert "--values" not in str(raised.value)
 
 
 def test_deleting_is_not_advised_for_an_object_that_is_invalid_by_itself(tmp_path):
