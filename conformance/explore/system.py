@@ -213,7 +213,7 @@ class Narrated(NamedTuple):
     actor: str
     sentence: str
     conflict: str = ""
-    args: Mapping[str, object] = {}
+    args: Mapping[str, object] | None = None
 
 
 class Default(int):

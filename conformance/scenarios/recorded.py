@@ -113,7 +113,7 @@ def _events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
     events = [_event(model, action, state) for action, state in way]
     for event, step in zip(events, narrated(model, way), strict=False):
         event.actor = step.actor
-        event.args = {**(event.args or {}), **step.args, SENTENCE: step.sentence}
+        event.args = {**(event.args or {}), **(step.args or {}), SENTENCE: step.sentence}
     return events
 
 
