@@ -50,7 +50,7 @@ FOUND = (
     Found("missed_node_deletions", "quick_restart", 27, "gone_nodes_get_no_pods", workload="losses"),
     Found("missed_pod_deletions", "quick_restart", 4, "convergence", workload="agents"),
     Found("new_instances_missing", "node_replacement,cloud", 5, "convergence", workload="joining"),
-    Found("nodes_deleted_by_name", "node_failure,late_events", 7, "node_has_instance", workload="pool"),
+    Found("nodes_deleted_by_name", "node_failure,late_events", 30, "node_has_instance", workload="pool"),
     Found("nominated_after_eviction", "slow_disk", 2, "convergence", workload="agents,priorities"),
     Found("old_changes_taken_again", "late_server,quick_restart", 1, "no_change_after_delete", workload="agents"),
     Found("outage_leaves_taint", "outage,clock_rate", 1, "outage_evicts_nobody"),
