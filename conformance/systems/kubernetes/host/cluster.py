@@ -40,10 +40,10 @@ class Cluster(Processes):
         end = self.now + seconds
         self.converge(lambda: self._advance(end))
 
-    def rest(self, seconds: float, longest_s: float) -> None:
+    def rest(self, seconds: float, longest_s: float, quiet_s: float = QUIET_S) -> None:
         """Let time pass, at least some seconds, and until nothing has changed for a while."""
         least, most = self.now + seconds, self.now + longest_s
-        self.converge(lambda: self._advance(min(max(least, self._changed_at + QUIET_S), most)))
+        self.converge(lambda: self._advance(min(max(least, self._changed_at + quiet_s), most)))
 
     def _advance(self, end: float) -> bool:
         """Move the clock to the next timer, but not beyond a time. Returns whether a timer is due."""

@@ -53,6 +53,8 @@ NODES = 3
 """Those that are there at the beginning."""
 PAUSE_S = 0.5
 """The time between two steps, in which the recorder has read the state."""
+QUIET_S = 2.25
+"""A step ends after so long without a change. That covers a batch of the Job controller, but no deadline of a later step."""
 LONGEST_S = 30.0
 """Within this time a cluster comes to rest, unless the recording says how long it took."""
 ONLY_THERE = ("kube-root-ca.crt", "default")
@@ -99,7 +101,7 @@ class ControllersChecker(ComparingChecker):
         try:
             answers = [answer for action in step.do if (answer := self._user.perform(action)) and answer.code >= 400]
             past = self._cluster.now - begin
-            self._cluster.rest(max(0, (step.seconds or 0) - past), (step.seconds or LONGEST_S) + 2)
+            self._cluster.rest(max(0, (step.seconds or 0) - past), (step.seconds or LONGEST_S) + 2, QUIET_S)
         except Unrest as problem:
             raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
         except (KeyError, TypeError, AttributeError) as error:
