@@ -14,8 +14,6 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
-pytestmark = pytest.mark.long
-
 FORK = Path(__file__).with_name("fork.py")
 LATE_DELETION = "controller-manager", "garbage-collection", "pause 3 delete pods default/db-0 #1"
 ROLLOUT = "controller-manager", "deployment", "no fault"

@@ -9,8 +9,6 @@ from xml.etree import ElementTree
 
 import pytest
 
-pytestmark = pytest.mark.long
-
 
 def conform(component, *arguments):
     if not shutil.which(f"kube-{component}"):
