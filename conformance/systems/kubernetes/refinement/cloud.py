@@ -74,8 +74,12 @@ class Cloud(OfStore):
         """A range that the API server has not given to a node. If a node has it meanwhile, the request is a stutter."""
         wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else None
         taken = {cidr for write in self.last.values() for cidr in _ranges(write.value)}
+        # The patch names the node only in its path.
+        name = sent.url.partition("?")[0].rpartition("/")[2]
+        nodes = [write.value for write in self.last.values() if write.kind == "nodes"]
+        node = next((uid(each) for each in reversed(nodes) if at(each, "metadata", "name") == name), None)
         for cidr in _ranges(wanted):
-            if cidr not in taken and (node := at(wanted, "metadata", "uid")):
+            if cidr not in taken and node:
                 yield from lead(("assign_range", {"n": node, "r": cidr}), ("reject_range", {"n": node, "r": cidr}))
 
     def _of_node(self, write: Write) -> Iterator[Proposal]:
