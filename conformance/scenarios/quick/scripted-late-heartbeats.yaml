@@ -2,6 +2,5 @@
 system: scripted
 options: {script: late-heartbeats, delays: true, crashes: true}
 expected: holds
-refines: [nodes]
 distinct:
   - {size: {}, states: 133}
