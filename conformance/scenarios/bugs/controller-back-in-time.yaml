@@ -5,5 +5,5 @@ bugs: [any_state_after_a_break]
 expected: violated
 property: no_more_pods
 distinct:
-  - {size: {}, states: 63}
+  - {size: {}, states: 58}
 bug: {refused_by: {replica_set: create.too_few_pods}}

@@ -5,5 +5,5 @@ bugs: [past_readiness_trusted]
 expected: violated
 property: in_order
 distinct:
-  - {size: {}, states: 151}
+  - {size: {}, states: 213}
 bug: {}

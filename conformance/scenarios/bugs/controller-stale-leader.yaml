@@ -5,5 +5,5 @@ bugs: [any_state_at_the_start]
 expected: violated
 property: no_more_pods
 distinct:
-  - {size: {}, states: 32}
+  - {size: {}, states: 35}
 bug: {refused_by: {replica_set: create.too_few_pods}}

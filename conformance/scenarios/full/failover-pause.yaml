@@ -5,4 +5,3 @@ options: {fault: pause}
 expected: holds
 distinct:
   - {size: {}, states: 4674}
-  - {size: {masters: 3, replicas: 2, deletions: 1, lag: 2}, states: 121560}

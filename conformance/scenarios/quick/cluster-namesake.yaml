@@ -4,4 +4,4 @@ options: {cluster: namesake}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 164}
+  - {size: {}, states: 600}

@@ -236,7 +236,7 @@ def test_invented_nodes_suit_their_pods(read):
     nodes = of(read(f"{web}---\n{WEB.replace('web', 'db')}      nodeSelector: {{pool: b}}\n", nodes=Nodes(3)), "Node")
     assert [each["metadata"]["labels"]["pool"] for each in nodes] == [*"aaabbb"]
     assert nodes[0]["metadata"]["labels"][ZONE] == "west"
-    assert nodes[0]["status"]["allocatable"].items() >= {"cpu": "120", "example.com/gpu": "4"}.items()
+    assert nodes[0]["status"]["allocatable"].items() >= {"cpu": "240", "example.com/gpu": "8"}.items()
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,6 @@ ALWAYS = {
 BROKEN_BY = {
     ("renewed-lease", "late"): "a renewal that is late is not there yet",
     ("restored-store-noticed", "breaks"): "a controller waits for a write that the restore has undone",
-    ("restored-store-noticed", "late"): "likewise",
 }
 
 
