@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shutil
-import time
 
 import pytest
 
@@ -146,7 +145,9 @@ def test_no_time_in_a_pod_is_in_the_future(plan):
     record = run(plan(["job-controller"], [{"create": JOB}], setup=[make_workload("ReplicaSet")]))
     text = json.dumps([each.new["status"] for each in record.writes if each.new and each.key.resource == "pods"])
     assert "finishedAt" in text
-    assert max(map(seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= time.time()
+    # The reference skips its waits, so the time to compare with is one that it has written.
+    job = [each.new for each in record.writes if each.key.resource == "jobs.batch"][-1]
+    assert max(map(seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= seconds(job["status"]["completionTime"])
 
 
 def test_a_refused_eviction_is_no_failure_and_dependents_can_be_orphaned(plan):
