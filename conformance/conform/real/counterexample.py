@@ -68,7 +68,7 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         if "requests" not in args:
             if number >= len(way) or (event.action, event.actor) != (way[number][0].name, narrated[number].actor):
                 raise InvalidInput(path, line, "args.requests: expected the requests of a step that is not the one in `way`")
-            args = {**args, **narrated[number].args}
+            args = {**args, **(narrated[number].args or {})}
         steps.append(
             RecordedStep(event.action, event.actor, str(args.get(recorded.SENTENCE, event.action)), _read_step(path, line, args))
         )
