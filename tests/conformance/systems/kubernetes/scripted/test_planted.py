@@ -124,7 +124,7 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
         ),
         ("scripted-recreation", row_of("recreated_after_the_end")[2:], "rolling_update", "grow.pod_is_gone"),
         (
-            "scripted-late-heartbeats",
+            "scripted-late-heartbeats-fixed",
             ("controllers/node_lifecycle.py", "self._now if ready or renewal else created", "created"),
             "nodes",
             "evict.grace_period",
