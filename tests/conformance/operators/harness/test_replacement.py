@@ -142,12 +142,14 @@ def test_the_cluster_goes_on_during_an_outage(plan):
 
 
 def test_no_time_in_a_pod_is_in_the_future(plan):
-    record = run(plan(["job-controller"], [{"create": JOB}], setup=[make_workload("ReplicaSet")]))
-    text = json.dumps([each.new["status"] for each in record.writes if each.new and each.key.resource == "pods"])
+    marker = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "now"}}
+    record = run(plan(["job-controller"], [{"create": JOB}, {"create": marker}], setup=[make_workload("ReplicaSet")]))
+    pods = [each.new for each in record.writes if each.new and each.key.resource == "pods" and each.step < 2]
+    text = json.dumps([each["status"] for each in pods])
     assert "finishedAt" in text
-    # The reference skips its waits, so the time to compare with is one that it has written.
-    job = [each.new for each in record.writes if each.key.resource == "jobs.batch"][-1]
-    assert max(map(seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= seconds(job["status"]["completionTime"])
+    # The reference skips its waits, so the time to compare with is that of the API server after the step.
+    [now] = [each.new["metadata"]["creationTimestamp"] for each in record.writes if each.key.name == "now"]
+    assert max(map(seconds, re.findall(r"\d{4}-[\d-]+T[\d:]+Z", text))) <= seconds(now)
 
 
 def test_a_refused_eviction_is_no_failure_and_dependents_can_be_orphaned(plan):
