@@ -72,6 +72,11 @@ hazards:
     effect: The pods of an unreachable node stay ready if the controller does not learn that its update of the node has succeeded.
     see: findings/node-pods-stay-ready.md
 
+  taints_follow_conditions:
+    when: [error]
+    effect: A node lacks its NoSchedule taint until it changes again, since a failed patch is not retried.
+    see: findings/node-taint-not-retried.md
+
   # Quotas
   quotas_show_the_usage:
     when: [stale-cache]
