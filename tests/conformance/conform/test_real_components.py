@@ -22,9 +22,7 @@ def conform(component, *arguments):
 @pytest.mark.parametrize(("component", "plan"), [("controller-manager", "quota"), ("scheduler", "binding")])
 def test_a_release_holds_apart_from_its_hazards(component, plan, tmp_path):
     result = conform(component, plan, "--junit", str(tmp_path / "junit.xml"), "--report", str(tmp_path / "report.html"))
-    # A write that depends on a race may be in all three runs without a fault, and then in none of the tries of its test.
-    has_only_missed_writes = result["not_reached"] and len(result["gaps"]) == 1 and not result["groups"]
-    assert result["verdict"] == "holds" or has_only_missed_writes, result["message"]
+    assert result["verdict"] == "holds", result["message"]
     assert result["version"].startswith("v1.")
     assert sum(row["tests"] for row in result["table"]) == result["tests"] > 20
 
