@@ -27,6 +27,11 @@ ONE_WRITER = (
     " (control_plane.one_leader_per_role, control_plane.no_write_of_a_former_leader)"
 )
 """The assumption of most other specifications of the control plane."""
+NO_FENCING = (
+    "One writer for each role: Kubernetes has no fencing tokens, so a write of a paused or former leader can be applied after"
+    " the next leader has started."
+)
+"""Why a release does not meet ONE_WRITER."""
 
 
 class Pod(Element):

@@ -7,13 +7,18 @@ from collections.abc import Iterator
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Expression, Function, Relation, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import Update, substitute
-from kubeproof.models.logic.specification import Kind, Property, Specification
+from kubeproof.models.logic.specification import Kind, Property, Release, Specification
 from kubeproof.models.logic.text import text
 
 
 def described(spec: Specification) -> Iterator[str]:
     """The lines of the text."""
     yield f"{spec.name}: {spec.sentence}"
+    if spec.release is not None:
+        yield from ("", "As released")
+        for lead, sentences in compare_with_release(spec.release):
+            yield f"  {lead}"
+            yield from (f"    {sentence}" for sentence in sentences)
     yield from ("", "Sorts")
     for sort in spec.sorts:
         ordered = ", totally ordered" if sort.ordered else ""
@@ -43,6 +48,18 @@ def described(spec: Specification) -> Iterator[str]:
         for each in spec.properties.values():
             if bool(each.source) == promised:
                 yield from _property(spec, each)
+
+
+def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Yield whether a specification describes the release, and which assumptions fail: each a lead with its sentences."""
+    if release.differs:
+        yield f"This specification does not describe {release.product} as released:", release.differs
+    else:
+        yield f"This specification describes {release.product} as released.", ()
+    if release.unmet:
+        yield "A release does not meet these assumptions:", release.unmet
+    elif not release.differs:
+        yield "No assumption is known that a release does not meet.", ()
 
 
 def meaning(sort: Sort) -> str:

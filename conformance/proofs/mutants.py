@@ -59,7 +59,9 @@ def result(spec: Specification, change: Change, finding: Finding | None, missing
         return Result(subject, "mutant", Verdict.UNKNOWN, None, missing, 0.0, details)
     details["picture"] = list(finding.picture)
     message = ""
-    if finding.status is Status.UNKNOWN:
+    if finding.problem:
+        message = finding.problem
+    elif finding.status is Status.UNKNOWN:
         message = "neither a counterexample nor a proof was found"
     elif _VERDICT[finding.status] is not expected:
         message = f"expected {expected}: " + (sentence or "list a guard that no property needs as redundant")

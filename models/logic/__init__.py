@@ -21,7 +21,7 @@ from kubeproof.models.logic.formulas import (
     ite,
     number,
 )
-from kubeproof.models.logic.specification import Specification, Strength
+from kubeproof.models.logic.specification import Release, Specification, Strength
 from kubeproof.models.logic.structures import Structure, View
 
 __all__ = [
@@ -35,6 +35,7 @@ __all__ = [
     "LanguageError",
     "Real",
     "Relation",
+    "Release",
     "Specification",
     "Strength",
     "Structure",

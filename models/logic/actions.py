@@ -54,6 +54,15 @@ class Action:
         action.updates = self.updates
         return action
 
+    def without_update(self, name: str) -> Action:
+        """Return the same action, except that the symbol of this name keeps its value."""
+        if all(symbol.name != name for symbol in self.updates):
+            raise LanguageError(f"{self.name} does not change {name}")
+        action = Action(self.name, self.parameters, self.says)
+        action.guards = self.guards
+        action.updates = {symbol: update for symbol, update in self.updates.items() if symbol.name != name}
+        return action
+
     def guard(self) -> Formula:
         """Return the conjunction of all guards."""
         return conjunction(*self.guards.values())

@@ -90,6 +90,7 @@ def run(spec: Specification, script: Script, reaches: Formula, limit_s: float, *
         }
         grounding.step(action, values, state)
         chosen.append(values)
+    grounding.assume(grounding.formula(script.ends, {}, len(chosen)))
     values, state = (chosen[-1], len(chosen) - 1) if of_last_step else ({}, len(chosen))
     grounding.assume(grounding.formula(reaches, values, state))
     model = grounding.solve(limit_s)
@@ -98,7 +99,8 @@ def run(spec: Specification, script: Script, reaches: Formula, limit_s: float, *
     arguments = [{each: grounding.chosen(model, cases) for each, cases in values.items()} for values in chosen]
     found = _replayed(spec, script, grounding.structure(model, 0), arguments)
     *before, final = (found.initial, *(step.state for step in found.steps))
-    if not evaluate(reaches, before[-1] if of_last_step else final, arguments[-1] if of_last_step else {}):
+    reached = evaluate(reaches, before[-1], arguments[-1]) if of_last_step else evaluate(reaches, final)
+    if not (reached and evaluate(script.ends, final)):
         raise ReadersDisagree(f"{spec.name}: the evaluator does not find that the run reaches its goal")
     return found
 

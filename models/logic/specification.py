@@ -131,11 +131,12 @@ Steps = Sequence[str | tuple[str, Mapping[str, int]]]
 
 @dataclass(frozen=True, slots=True)
 class Script:
-    """A sequence of actions in universes of these sizes, where `given` holds for the rigid symbols."""
+    """A sequence of actions in universes of these sizes, where `given` holds at the start and `ends` at the end."""
 
     steps: Steps
     sizes: Mapping[str, int]
     given: Formula = TRUE
+    ends: Formula = TRUE
 
     def calls(self) -> list[tuple[str, Mapping[str, int]]]:
         """Return each action with its fixed parameters."""
@@ -167,6 +168,19 @@ class Mutant:
     actions: tuple[Action, ...] = ()
     axioms: tuple[Axiom, ...] = ()
     script: Script | None = None
+    forbidden: bool = False
+    """Whether the script alone breaks the property's sentence, so that the specification must have no such run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """How a specification relates to the released `product`, such as Kubernetes or etcd. All texts are whole sentences."""
+
+    product: str
+    differs: tuple[str, ...] = ()
+    """What the specification does and the release does not. If there is nothing, it describes the product as released."""
+    unmet: tuple[str, ...] = ()
+    """The assumptions that the release does not meet, each with its consequence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,6 +193,7 @@ class Specification:
     universes: tuple[Mapping[str, int], ...]
     examples: dict[Symbol, Fraction] = field(default_factory=dict)
     """Values of constants in the search for counterexamples, because products of two unknowns are hard to solve."""
+    release: Release | None = None
     symbols: list[Symbol] = field(default_factory=list)
     axioms: dict[str, Axiom] = field(default_factory=dict)
     initially: dict[str, Formula] = field(default_factory=dict)
@@ -392,6 +407,36 @@ class Specification:
         if script is not None:
             self.mutated(mutant)._check_script(script)
         self.mutants[name] = mutant
+
+    def never(
+        self,
+        name: str,
+        sentence: str,
+        *,
+        breaks: str,
+        script: Script,
+        without: Sequence[str] = (),
+        forgets: Sequence[str] = (),
+        actions: Sequence[Callable[..., None]] = (),
+        axioms: Sequence[Axiom] = (),
+    ) -> None:
+        """Declare a run that breaks the sentence of a property in plain words, and must be impossible (forbidden.py).
+
+        The steps of the script tell the story; if they are harmless by themselves, its `ends` states the harm. The other
+        arguments make the mutant in which the run is possible. It `forgets` these updates ("action.symbol").
+        """
+        self._check_script(script)
+        self.mutant(name, sentence, breaks=breaks, without=without, actions=actions, axioms=axioms, script=script)
+        changed = {action.name: action for action in self.mutants[name].actions}
+        for action in changed.values():
+            own = {parameter.name for parameter in action.parameters}
+            if action.name not in self.actions or any(each.name not in own for each in self.actions[action.name].parameters):
+                raise LanguageError(f"{name}: {action.name} must replace an action of {self.name}, and have its parameters")
+        for update in forgets:
+            owner, _, symbol = update.partition(".")
+            self._known_parameters(owner, ())
+            changed[owner] = changed.get(owner, self.actions[owner]).without_update(symbol)
+        self.mutants[name] = replace(self.mutants[name], actions=tuple(changed.values()), forbidden=True)
 
     def needs_not(self, guard: str, because: str) -> None:
         """List a guard ("action.guard") as redundant for safety, which is proven separately."""

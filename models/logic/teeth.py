@@ -11,10 +11,12 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses
+from kubeproof.models.logic.forbidden import explain_refusal
+from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.obligations import Obligation, obligation
 from kubeproof.models.logic.pictures import picture, run_picture
-from kubeproof.models.logic.satisfiable import violation
+from kubeproof.models.logic.satisfiable import run, violation
 from kubeproof.models.logic.specification import Kind, Mutant, Script, Specification
 from kubeproof.models.logic.strategy import Strategy
 from kubeproof.models.logic.unbounded import Status
@@ -42,6 +44,8 @@ class Finding:
     seconds: float
     breaks: str | None = None
     picture: tuple[str, ...] = ()
+    problem: str = ""
+    """What is wrong with a run that must be impossible."""
 
 
 def changes(spec: Specification) -> list[Change]:
@@ -87,12 +91,24 @@ class Breaker:
         wrong = spec.mutated(mutant)
         try:
             found = violation(wrong, script, spec.properties[mutant.breaks], RUN_S)
+            allowed = run(spec, script, TRUE, RUN_S) if mutant.forbidden else None
+            unnoticed = run(wrong, script, TRUE, RUN_S) if mutant.forbidden and found is None else None
         except TimeoutError:
             return Finding(change, Status.UNKNOWN, time.perf_counter() - begun)
         seconds = time.perf_counter() - begun
+        if allowed is not None:
+            problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
+            return Finding(change, Status.UNKNOWN, seconds, None, tuple(run_picture(spec, allowed)), problem)
+        if unnoticed is not None:
+            problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
+            return Finding(change, Status.PROVED, seconds, None, tuple(run_picture(wrong, unnoticed)), problem)
         if found is None:
-            return Finding(change, Status.PROVED, seconds)
-        return Finding(change, Status.REFUTED, seconds, mutant.breaks, tuple(run_picture(wrong, found)))
+            problem = "the mutant has no such run either: correct the script" if mutant.forbidden else ""
+            return Finding(change, Status.PROVED, seconds, problem=problem)
+        lines = run_picture(wrong, found)
+        if mutant.forbidden:
+            lines.append(explain_refusal(spec, found))
+        return Finding(change, Status.REFUTED, seconds, mutant.breaks, tuple(lines))
 
     def _judge_guard(self, spec: Specification, change: Change) -> tuple[Status, Counterexample | None]:
         guard = change.mutant.removeprefix(WITHOUT)

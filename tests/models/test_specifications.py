@@ -87,6 +87,7 @@ def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
 def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     finding = Breaker(SPECS)(Change(spec, name))
+    assert not finding.problem, "\n".join([finding.problem, *finding.picture])
     assert (finding.status, finding.breaks) == (Status.REFUTED, mutant.breaks)
     assert finding.picture
 
@@ -97,13 +98,26 @@ def test_mutant(spec: str, name: str) -> None:
         (name, each.name)
         for name, spec in SPECS.items()
         for each in spec.mutants.values()
-        if each.script and each.without and not (each.actions or each.axioms)
+        if each.script and each.without and not (each.actions or each.axioms or each.forbidden)
     ],
 )
 def test_only_missing_guards_make_the_run_possible(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     assert mutant.script is not None
     assert violation(SPECS[spec], mutant.script, SPECS[spec].properties[mutant.breaks], 60) is None
+
+
+@every
+def test_every_sentence_has_a_run_that_must_be_impossible(spec: Specification) -> None:
+    """Declare one with `never`; `test_mutant` checks it."""
+    covered = {mutant.breaks for mutant in spec.mutants.values() if mutant.forbidden}
+    assert [name for name, each in spec.properties.items() if each.source and name not in covered] == []
+
+
+@every
+def test_says_whether_it_describes_a_release(spec: Specification) -> None:
+    assert spec.release is not None
+    assert [each for each in (*spec.release.differs, *spec.release.unmet) if not each.endswith(".")] == []
 
 
 @every

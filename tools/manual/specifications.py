@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from kubeproof.conformance.proofs.describe import heading, meaning, signature, statement
+from kubeproof.conformance.proofs.describe import compare_with_release, heading, meaning, signature, statement
 from kubeproof.models import catalogue
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.alternation import cycle
@@ -40,19 +40,26 @@ def index(specs: Iterable[Specification]) -> Iterator[str]:
         (
             f"[{spec.name}]({spec.name}.md)",
             spec.sentence,
+            _as_released(spec),
             str(len(_promised(spec))),
             str(len(spec.actions)),
             f"{len(all_names(spec)):,}",
         )
         for spec in specs
     ]
-    yield _table(("specification", "what it says", "properties", "actions", "obligations"), rows)
+    yield _table(("specification", "what it says", "as released", "properties", "actions", "obligations"), rows)
 
 
 def page(spec: Specification) -> Iterator[str]:
     """The blocks of a specification's page."""
     yield from (MADE, f"# {spec.name}", spec.sentence)
     yield f"Source: [models/{spec.name}.py](../../models/{spec.name}.py). With all formulas: `kubeproof spec {spec.name}`."
+    if spec.release is not None:
+        yield "## As released"
+        for lead, sentences in compare_with_release(spec.release):
+            yield lead
+            if sentences:
+                yield "\n".join(f"- {sentence}" for sentence in sentences)
     yield "## Properties"
     yield _table(("property", "what it says", "kind", "source", "strength", "assumes"), map(_promise, _promised(spec)))
     yield "## Sorts"
@@ -75,8 +82,12 @@ def page(spec: Specification) -> Iterator[str]:
     yield _table(("lemma", "action", "what it says", "its proof may assume"), map(_lemma, spec.lemmas.values()))
     yield "## Guards that are redundant for safety"
     yield _table(("guard", "why it is there"), ((f"`{guard}`", because) for guard, because in spec.redundant.items()))
-    yield "## Mutants"
-    mutants = (_mutant(spec, each) for each in spec.mutants.values())
+    yield "## Runs that are impossible"
+    yield "Each breaks the sentence of a property. With the change it is possible, and violates the property's formula."
+    forbidden = (_mutant(spec, each) for each in spec.mutants.values() if each.forbidden)
+    yield _table(("run", "what happens", "what is changed", "violates", "shown by"), forbidden)
+    yield "## Other mutants"
+    mutants = (_mutant(spec, each) for each in spec.mutants.values() if not each.forbidden)
     yield _table(("mutant", "what it does", "what is changed", "violates", "shown by"), mutants)
     yield "## Witnesses"
     witnesses = ((f"`{each.name}`", each.sentence, _run(each.script)) for each in spec.witnesses.values())
@@ -85,6 +96,12 @@ def page(spec: Specification) -> Iterator[str]:
     names = all_names(spec)
     yield f"{len(names):,} in all, {len(axiom_names(spec))} of them for axioms."
     yield from _outside_epr(spec, names)
+
+
+def _as_released(spec: Specification) -> str:
+    if spec.release is None or spec.release.differs:
+        return "no"
+    return "yes, with unmet assumptions" if spec.release.unmet else "yes"
 
 
 def _promised(spec: Specification) -> list[Property]:
