@@ -127,6 +127,9 @@ def _build(owner: Ref, manifest: Manifest, description: Description) -> Found:
         except (AttributeError, TypeError):
             raise manifest.invalid("expected a pod template with metadata, spec and a list of containers", "spec") from None
     metadata = {"name": evaluate(description.name, manifest.value), "namespace": owner.namespace}
+    if description.like == "PodDisruptionBudget":
+        reference = {"apiVersion": manifest.value["apiVersion"], "kind": owner.kind, "name": owner.name, "uid": owner.name}
+        metadata["ownerReferences"] = [reference | {"controller": True}]
     value = {"apiVersion": VERSIONS[description.like], "kind": description.like, "metadata": metadata, "spec": spec}
     origin = replace(manifest.origin, first_line=manifest.origin.line, text=json.dumps(value), is_rendered=True, owner=str(owner))
     # The schema of a custom kind may have more fields than the built-in one.

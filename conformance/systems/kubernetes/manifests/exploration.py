@@ -13,7 +13,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import assumptions, not_modelled, why_impossible
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.losses import excuse_peers
+from kubeproof.conformance.systems.kubernetes.manifests.losses import excuse
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
@@ -274,8 +274,8 @@ class _Plan:
         if together and not together.unfinished:
             apart, together = {whole: together}, None
         counterexamples, unknown, reasons = self._judged(apart, together)
-        excuses = [excuse_peers(self._inventory, each.violation) for each in counterexamples]
-        counterexamples = [each for each, excuse in zip(counterexamples, excuses, strict=True) if excuse is None]
+        excuses = [excuse(self._inventory, event, each.violation) for each in counterexamples]
+        counterexamples = [each for each, loss in zip(counterexamples, excuses, strict=True) if loss is None]
         violated = {each.violation.property for each in counterexamples}
         checked = violated.union(*[each.checked for each in apart.values()])
         order = dict.fromkeys([*PROPERTIES, *sorted(checked)])

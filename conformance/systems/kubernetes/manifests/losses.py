@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import claims_of
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -81,13 +82,39 @@ def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
             yield Loss("pods_placed", workload.ref, reason)
 
 
-def excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
+def excuse(inventory: Inventory, event: str, violation: Violation) -> Loss | None:
+    """Return a violation as a loss, if it is only the outage of single pods."""
+    if inventory.problem.strict or inventory.problem.single_replicas:
+        return None
+    if (event, violation.property) == ("rollout", "budget_kept"):
+        return _excuse_restart(inventory, violation)
+    if violation.property == "available":
+        return _excuse_peers(inventory, violation)
+    return None
+
+
+def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
+    """Return a loss if an operator has made the budget for the only pod of a StatefulSet.
+
+    The operator restarts that pod to update it. Its budget is there to stop evictions, and states no goal of the user.
+    """
+    subject = violation.subject
+    controlled = [ref_of(each) for each in inventory.of_kind("PodDisruptionBudget") if controller_of(each)]
+    if subject is None or subject not in controlled:
+        return None
+    workloads = [each for each in inventory.workloads if each.ref in violation.workloads]
+    if [(each.ref.kind, each.replicas(())) for each in workloads] != [("StatefulSet", 1)]:
+        return None
+    return Loss("budget_kept", subject, "only stops evictions: its operator restarts the single pod to update it")
+
+
+def _excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
     """Return the outage of a headless Service as a loss, if it only joins workloads of one replica each.
 
     Such a Service lets different components find each other. None stands in for another, so this is the outage of single pods.
     """
-    problem, subject = inventory.problem, violation.subject
-    if violation.property != "available" or subject is None or problem.strict or problem.single_replicas:
+    subject = violation.subject
+    if subject is None:
         return None
     is_headless = any(ref_of(each) == subject and each["spec"].get("clusterIP") == "None" for each in inventory.services)
     workloads = [each for each in inventory.workloads if each.ref in violation.workloads]

@@ -121,6 +121,17 @@ def test_the_budget_of_a_postgres_cluster(spec, verdict):
         assert "spec.enablePDB" in result.suggestions[-1]["what"]
 
 
+def test_the_restart_of_a_single_instance_is_a_note_unless_the_user_wrote_the_budget():
+    cluster = custom("Cluster.postgresql.cnpg.io", {"instances": 1}, "db")
+    result = check("rollout", cluster)
+    assert result.verdict == "holds"
+    assert "budget_kept" not in result.properties
+    assert "only stops evictions" in str(result.notes)
+    assert check("rollout", cluster, strict=True).verdict == "violated"
+    budget = custom("PodDisruptionBudget.policy", {"minAvailable": 1, "selector": {"matchLabels": {"cnpg.io/cluster": "db"}}})
+    assert check("rollout", cluster, budget).message == "PodDisruptionBudget x requires 1 ready pod and has 0"
+
+
 @pytest.mark.parametrize(("strength", "verdict"), [("required", "violated"), ("preferred", "holds")])
 def test_the_anti_affinity_of_a_postgres_cluster(strength, verdict):
     cluster = custom("Cluster.postgresql.cnpg.io", {"instances": 3, "affinity": {"podAntiAffinityType": strength}})
