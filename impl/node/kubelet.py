@@ -66,7 +66,14 @@ def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, 
         yield from _let_go(machine, pod, bugs)
         return None
     time = next_time(pod, known, now) if known else inf
-    return Next(after_s=SYNC_S if time == inf else time - now) if time < inf or is_deleted else None
+    if time < inf:
+        return Next(after_s=time - now)
+    return _poll(machine) if is_deleted else None
+
+
+def _poll(machine: Machine) -> Next | None:
+    """Return when to look again at containers that do not end by themselves."""
+    return Next(after_s=SYNC_S) if machine.may_end_containers else None
 
 
 def _ended(machine: Machine, known: NodePod, now: float) -> Next | None:
@@ -75,7 +82,10 @@ def _ended(machine: Machine, known: NodePod, now: float) -> Next | None:
         machine.forget(known.uid)
         return None
     machine.keep(stop(known, now), now)
-    return Next(after_s=min(SYNC_S, max(each.run.ends for each in machine.pods[known.uid].containers if each.run) - now))
+    ends = max(each.run.ends for each in machine.pods[known.uid].containers if each.run)
+    if ends < inf:
+        return Next(after_s=min(SYNC_S, ends - now))
+    return _poll(machine)
 
 
 def _rejected(machine: Machine, view: View, pod: Object) -> Rejection | None:

@@ -38,6 +38,8 @@ class Machine:
         """Whether the controller manager chooses them (--allocate-node-cidrs)."""
         self.clock_s = 0.0
         """How much the clock of the machine is ahead."""
+        self.may_end_containers = True
+        """Whether a container that ignores its deletion may still be ended from outside. The kubelet then polls it."""
         self.writes_events = False
         """Whether the kubelet writes Events about containers that cannot start or keep failing."""
         self.behaviours: Behaviours = by_name

@@ -136,6 +136,8 @@ class Cluster:
         self.machines = machines(operator.nodes)
         if self.replacement.names:
             self.machines = [_PunctualMachine(each.name, each.number) for each in self.machines]
+        for machine in self.machines:
+            machine.may_end_containers = False  # No step does that, and each poll would be a jump of the clock.
         cloud = cloud_of(self.machines)
         self.rules = Rules(self.replacement, cloud, self.machines, snapshot.creations, self.wall)
         clock = Clock(lambda: timestamp(self.wall.read()))

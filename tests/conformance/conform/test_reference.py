@@ -109,3 +109,15 @@ def test_the_ties_of_a_scheduler_are_no_difference():
 @pytest.mark.parametrize(("version", "awaits"), [(None, False), ("v1.34.3", False), ("v1.36.0-eks-1", True)])
 def test_the_reference_awaits_its_own_writes_as_the_release_does(version, awaits):
     assert ("--awaits-own-writes" in reference_command(["job-controller"], version=version)) == awaits
+
+
+def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):
+    cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
+    jumps = []
+    jump = cluster.Cluster.jump
+    monkeypatch.setattr(cluster.Cluster, "jump", lambda self: jumps.append(jump(self)) or jumps[-1])
+    plan = json.loads(SCALING) | {"images": ["*=stays"], "steps": [patch("ReplicaSet", "web", replicas=0)]}
+    _, record, _ = run(json.dumps(plan))
+    [terminating] = [value for key, value in record.states[-1].items() if key.resource == "pods"]
+    assert "deletionTimestamp" in terminating["metadata"]
+    assert sum(jumps) < 10
