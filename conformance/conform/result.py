@@ -25,6 +25,7 @@ from kubeproof.conformance.run.names import require_known, similar
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
+from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 
 KIND = "conform"
 
@@ -45,6 +46,8 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
         **_decide_properties(campaign, result),
     }
     message = result.message
+    if result.verdict is Verdict.HOLDS and (gaps := _list_unreadable(campaign)):
+        result, message, details["gaps"] = replace(result, verdict=Verdict.UNKNOWN), "; ".join(gaps), gaps
     if result.verdict is Verdict.HOLDS and hazards:
         message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)
@@ -71,6 +74,12 @@ def _read(name: str, component: Component) -> Plan:
         if not component.can_replace(replaced):
             raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
     return plan._replace(replaces=plan.replaces or (component.executable,))
+
+
+def _list_unreadable(campaign: ComponentCampaign) -> list[str]:
+    """Return why rules could not check some write. A specification that does not describe a feature only does not apply."""
+    required = all_rules().keys() - campaign.hazards.keys()
+    return [f"{name} was not checked: {reason}" for name, reason in campaign.unchecked_rules.items() if name in required]
 
 
 def _list_hazards(campaign: ComponentCampaign) -> Iterator[dict[str, Any]]:

@@ -13,6 +13,7 @@ from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 
 FORK = Path(__file__).with_name("fork.py")
 LATE_DELETION = "controller-manager", "garbage-collection", "pause 3 delete pods default/db-0 #1"
@@ -46,6 +47,16 @@ def test_a_fork_with_a_bug_is_violated(bug):
     result = check_fork(bug, *test)
     assert result.verdict is Verdict.VIOLATED, result.message
     assert properties <= {name for name, verdict in result.details["properties"].items() if verdict == Verdict.VIOLATED}
+
+
+def test_a_write_that_a_rule_cannot_read_rules_out_holds(monkeypatch):
+    def fail(*_):
+        raise KeyError("spec")
+
+    monkeypatch.setattr(Monitor, "note", lambda self, findings, _: fail() if "bound_once" in findings else None)
+    result = check_fork("Release", "scheduler", "binding", "no fault")
+    assert result.verdict is Verdict.UNKNOWN
+    assert result.message.startswith("bound_once was not checked: it cannot read the objects")
 
 
 @pytest.mark.parametrize("test", sorted({test for test, _ in BUGS.values()}), ids=lambda test: test[1])
