@@ -53,7 +53,7 @@ def test_a_write_that_a_rule_cannot_read_rules_out_holds(monkeypatch):
     def fail(*_):
         raise KeyError("spec")
 
-    monkeypatch.setattr(Monitor, "note", lambda self, findings, _: fail() if "bound_once" in findings else None)
+    monkeypatch.setattr(Monitor, "note", lambda _self, findings, _: fail() if "bound_once" in findings else None)
     result = check_fork("Release", "scheduler", "binding", "no fault")
     assert result.verdict is Verdict.UNKNOWN
     assert result.message.startswith("bound_once was not checked: it cannot read the objects")
