@@ -1,13 +1,20 @@
-"""A StatefulSet: one pod for each ordinal, with any number of controllers, however stale they are.
+"""A StatefulSet: one pod for each ordinal, no deletion without a reason, and in the end the pods that it wants.
 
-A pod's name is its ordinal, and the API server rejects a name that is in use. So creating pods needs neither counting nor an
-election. Deletions need a UID, or else a late one hits the pod that has replaced a failed one.
+For any number of pods, ordinals, changes and crashes. The controller names a pod after its ordinal, and the API server rejects a
+name that is in use. So creating pods needs no counting, however stale the cache is. Deletions need a UID, or else a delayed one
+hits the next pod of the same name.
+
+The order of ordinals is omitted: the controller may act on any of them, and has to act only when no pod is starting or
+terminating. That covers both OrderedReady and Parallel.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall
-from kubeproof.models.logic.specification import Script
+from typing import Any
+
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
+from kubeproof.models.logic.specification import Script, Steps
 
 
 class Pod(Element):
@@ -15,109 +22,370 @@ class Pod(Element):
 
 
 class Ordinal(Element):
-    """The number in a pod's name."""
+    """The identity of a member, from 0 on."""
+
+
+class Name(Element):
+    """The name under which the API server stores a pod."""
 
 
 stateful_set = Specification(
     "stateful_set",
-    "There is one pod for each ordinal, and controllers delete no healthy pod.",
-    (Pod, Ordinal),
-    universes=({"pod": 2, "ordinal": 1}, {"pod": 3, "ordinal": 2}),
+    "A StatefulSet has one pod for each ordinal, and deletes only pods that have failed, or were surplus or outdated.",
+    (Pod, Ordinal, Name),
+    universes=({"pod": 2, "ordinal": 1, "name": 2}, {"pod": 3, "ordinal": 2, "name": 2}),
+    release=Release(
+        "Kubernetes",
+        differs=(
+            "The controller deletes pods by name, without their UID, so `only_failed_are_deleted` is false if a request is"
+            " delayed (docs/findings/statefulset-deletion-by-name.md). This specification has the fix `deletes_with_uid`.",
+            "Nothing requeues a StatefulSet that waits for the deletion of a claim, so `pods_converge` is false with `whenScaled:"
+            " Delete` (docs/findings/statefulset-missing-pod.md). This specification has the fix `retries_stale_claims`.",
+        ),
+        unmet=(NO_FENCING,),
+    ),
 )
 
-ordinal = stateful_set.function("ordinal", Pod, to=Ordinal, rigid=True)
-present = stateful_set.relation("present", Pod)
-failed = stateful_set.relation("failed", Pod)
-condemned = stateful_set.relation("condemned", Pod, says="a controller has sent its deletion, which may be applied late or twice")
-deleted = stateful_set.relation("deleted", Pod, ghost=True, says="a controller's deletion has removed it")
+# ---- the StatefulSet, as the controller has cached it
 
-stateful_set.init("nothing", forall(Pod, lambda p: ~present(p) & ~failed(p) & ~condemned(p) & ~deleted(p)))
+name_for = stateful_set.function("name_for", Ordinal, to=Name, rigid=True, says="such as db-0")
+wanted = stateful_set.relation("wanted", Ordinal, says="there are `replicas` of them")
+outdated = stateful_set.relation("outdated", Pod, says="the update strategy wants another template for its ordinal")
+
+# ---- the store
+
+stored = stateful_set.relation("stored", Pod, Ordinal, says="the pod exists, and has this ordinal")
+name = stateful_set.function("name", Pod, to=Name)
+created = stateful_set.relation("created", Pod, ghost=True)
+ready = stateful_set.relation("ready", Pod)
+failed = stateful_set.relation("failed", Pod, says="its phase is Failed or Succeeded")
+terminating = stateful_set.relation("terminating", Pod, says="its deletion has started")
+stale_claim = stateful_set.relation("stale_claim", Ordinal, says="its claim belongs to a pod, and will be deleted after it")
+
+# ---- the controller
+
+runs = stateful_set.relation("runs", says="there is a leader")
+queued = stateful_set.relation("queued", says="the StatefulSet is in the leader's work queue, or waits for a retry")
+cached = stateful_set.relation("cached", Pod, Ordinal)
+cached_healthy = stateful_set.relation("cached_healthy", Pod)
+cached_failed = stateful_set.relation("cached_failed", Pod, says="it has failed, and is not terminating")
+cached_claim = stateful_set.relation("cached_claim", Ordinal, says="the cache has a stale claim")
+condemned = stateful_set.relation("condemned", Pod, says="its deletion was sent, and may be applied late or twice")
+
+# ---- history
+
+deleted = stateful_set.relation("deleted", Pod, ghost=True, says="a deletion of the controller has hit it")
+displaced = stateful_set.relation("displaced", Pod, ghost=True, says="a change has made it surplus or outdated")
+
+stateful_set.axiom(
+    "names_differ", forall(Ordinal, lambda i, j: (name_for(i) == name_for(j)) >> (i == j)), "a name ends with its ordinal"
+)
+stateful_set.init("no_ordinals", forall(Pod, Ordinal, lambda p, i: ~wanted(i) & ~stored(p, i) & ~cached(p, i)))
+stateful_set.init("no_claims", forall(Ordinal, lambda i: ~stale_claim(i) & ~cached_claim(i)))
+stateful_set.init("no_pods", forall(Pod, lambda p: ~outdated(p) & ~ready(p) & ~failed(p) & ~terminating(p)))
+stateful_set.init("no_memory", forall(Pod, lambda p: ~cached_healthy(p) & ~cached_failed(p) & ~condemned(p)))
+stateful_set.init("no_history", forall(Pod, lambda p: ~created(p) & ~deleted(p) & ~displaced(p)))
+
+
+def is_healthy(p: Any) -> Formula:
+    return ready(p) & ~failed(p) & ~terminating(p)
+
+
+def is_missing(i: Any) -> Formula:
+    return wanted(i) & forall(Pod, lambda p: ~cached(p, i))
+
+
+def must_go(p: Any, i: Any) -> Formula:
+    return cached(p, i) & (cached_failed(p) | ~wanted(i) | outdated(p))
+
+
+def is_quiet() -> Formula:
+    """The cache has no pod that is starting or terminating, for which OrderedReady would wait."""
+    return forall(Pod, Ordinal, lambda p, i: cached(p, i) >> (cached_healthy(p) | cached_failed(p)))
+
+
+def has_work() -> Formula:
+    return is_quiet() & (exists(Ordinal, is_missing) | exists(Pod, Ordinal, lambda p, i: must_go(p, i) & ~condemned(p)))
+
+
+def cache_pods(do: Action) -> None:
+    do.set(cached, stored)
+    do.set(cached_healthy, is_healthy)
+    do.set(cached_failed, lambda p: failed(p) & ~terminating(p))
+    do.add(queued)
+
+
+# ---- users
 
 
 @stateful_set.action
-def create(do: Action, p: Pod) -> None:
-    """Any controller creates a pod, whatever its cache contains."""
-    do.require(~failed(p) & ~deleted(p), "new_pod")
-    do.require(forall(Pod, lambda q: present(q) >> (ordinal(q) != ordinal(p))), "name_is_free")
-    do.add(present, p)
+def scale_up(do: Action, i: Ordinal) -> None:
+    """The StatefulSet wants another ordinal."""
+    do.add(wanted, i)
+    do.add(queued)
 
 
 @stateful_set.action
-def fail(do: Action, p: Pod) -> None:
-    """A pod fails permanently."""
-    do.add(failed, p)
+def scale_down(do: Action, i: Ordinal) -> None:
+    """The StatefulSet no longer wants an ordinal."""
+    do.remove(wanted, i)
+    do.set(displaced, lambda p: displaced(p) | stored(p, i) | cached(p, i))
+    do.add(queued)
 
 
 @stateful_set.action
-def condemn(do: Action, p: Pod) -> None:
-    """Any controller observes that a pod has failed, and sends its deletion."""
-    do.require(failed(p), "has_failed")
-    do.add(condemned, p)
+def update(do: Action, p: Pod) -> None:
+    """A change of the template or the partition makes a pod outdated."""
+    do.add(outdated, p)
+    do.add(displaced, p)
+    do.add(queued)
 
 
 @stateful_set.action
-def delete(do: Action, p: Pod, q: Pod) -> None:
-    """The API server applies the deletion of pod q, and finds pod p under that name."""
-    do.require(present(p) & condemned(q) & (ordinal(p) == ordinal(q)), "name")
-    do.require(p == q, "uid_precondition")
-    do.remove(present, p)
-    do.add(deleted, p)
+def roll_back(do: Action, p: Pod) -> None:
+    """The StatefulSet wants the template of a pod again."""
+    do.remove(outdated, p)
+    do.add(queued)
 
 
 @stateful_set.action
 def evict(do: Action, p: Pod) -> None:
     """Another client deletes a pod."""
-    do.remove(present, p)
+    do.add(terminating, p)
+
+
+# ---- the controller
+
+
+@stateful_set.action
+def start(do: Action) -> None:
+    """A new leader lists all objects, and queues the StatefulSet. It does not know what its predecessor has sent."""
+    do.add(runs)
+    cache_pods(do)
+    do.set(cached_claim, stale_claim)
+
+
+@stateful_set.action
+def stop(do: Action) -> None:
+    """The leader crashes, or loses its Lease."""
+    do.remove(runs)
+    do.remove(queued)
+
+
+@stateful_set.action
+def observe(do: Action) -> None:
+    """The informer delivers the present pods, which queues the StatefulSet."""
+    cache_pods(do)
+
+
+@stateful_set.action
+def observe_claim(do: Action, i: Ordinal) -> None:
+    """The informer delivers a claim. That queues nothing."""
+    do.set(cached_claim, lambda j: ((j == i) & stale_claim(i)) | ((j != i) & cached_claim(j)))
+
+
+@stateful_set.action
+def create(do: Action, p: Pod, i: Ordinal, n: Name) -> None:
+    """The controller creates a pod that its cache lacks, and the API server accepts the name."""
+    do.require(runs() & queued(), "syncs")
+    do.require(~created(p), "new_pod")
+    do.require(n == name_for(i), "named_after_ordinal")
+    do.require(forall(Pod, Ordinal, lambda q, j: stored(q, j) >> (name(q) != n)), "name_is_free")
+    do.require(is_missing(i), "is_missing")
+    do.require(~cached_claim(i), "claim_is_not_stale")
+    do.add(stored, p, i)
+    do.assign(name, (p,), n)
+    do.add(created, p)
+    for relation in (outdated, ready, failed, terminating, displaced):
+        do.remove(relation, p)
+
+
+@stateful_set.action
+def give_claim_to_pod(do: Action, p: Pod, i: Ordinal) -> None:
+    """With `whenScaled: Delete`, the controller makes a surplus pod the owner of its claim."""
+    do.require(stored(p, i) & ~wanted(i), "is_surplus")
+    do.add(stale_claim, i)
+
+
+@stateful_set.action
+def condemn(do: Action, p: Pod, i: Ordinal) -> None:
+    """The controller sends the deletion of a cached pod that has failed, or is surplus or outdated."""
+    do.require(runs() & queued(), "syncs")
+    do.require(must_go(p, i), "has_failed_or_is_displaced")
+    do.add(condemned, p)
+
+
+@stateful_set.action
+def lose_request(do: Action, p: Pod) -> None:
+    """A deletion fails, and the sync is retried."""
+    do.remove(condemned, p)
+    do.add(queued)
+
+
+@stateful_set.action
+def finish(do: Action) -> None:
+    """A sync ends without a retry. One that waits for the deletion of a claim does not."""
+    do.require(~has_work(), "nothing_to_do")
+    do.remove(queued)
+
+
+# ---- the API server, kubelets and the garbage collector
+
+
+@stateful_set.action
+def delete(do: Action, p: Pod, i: Ordinal, q: Pod) -> None:
+    """The API server applies the deletion of pod q, and finds pod p under that name."""
+    do.require(p == q, "uid_precondition")
+    do.require(stored(p, i) & condemned(q) & (name(p) == name(q)), "name")
+    do.add(terminating, p)
+    do.add(deleted, p)
+
+
+@stateful_set.action
+def become_ready(do: Action, p: Pod, i: Ordinal) -> None:
+    """A pod has been ready for minReadySeconds."""
+    do.require(stored(p, i), "exists")
+    do.add(ready, p)
+
+
+@stateful_set.action
+def become_unready(do: Action, p: Pod) -> None:
+    """A pod fails its readiness probe."""
+    do.remove(ready, p)
+
+
+@stateful_set.action
+def fail(do: Action, p: Pod) -> None:
+    """A pod ends permanently."""
+    do.add(failed, p)
+
+
+@stateful_set.action
+def remove(do: Action, p: Pod, i: Ordinal) -> None:
+    """A pod that was terminating is removed from the store."""
+    do.require(terminating(p), "is_terminating")
+    do.remove(stored, p, i)
+
+
+@stateful_set.action
+def collect_claim(do: Action, i: Ordinal) -> None:
+    """The garbage collector deletes a claim whose pod is removed."""
+    do.require(forall(Pod, lambda p: ~stored(p, i)), "pod_is_removed")
+    do.remove(stale_claim, i)
+
+
+# ---- invariants
 
 
 @stateful_set.invariant
-def condemned_have_failed(p: Pod) -> Formula:
-    return condemned(p) >> failed(p)
+def pods_are_named(p: Pod, i: Ordinal) -> Formula:
+    return (stored(p, i) | cached(p, i)) >> (created(p) & (name(p) == name_for(i)))
+
+
+@stateful_set.invariant
+def reasons_are_real(p: Pod, i: Ordinal) -> Formula:
+    """However stale the cache is, a reason to delete a pod has been true."""
+    is_surplus = (stored(p, i) | cached(p, i)) & ~wanted(i)
+    has_failed = (cached(p, i) & cached_failed(p)) >> failed(p)
+    return has_failed & ((is_surplus | outdated(p)) >> displaced(p))
+
+
+@stateful_set.invariant
+def condemned_have_reasons(p: Pod) -> Formula:
+    return (condemned(p) | deleted(p)) >> (created(p) & (failed(p) | displaced(p)))
+
+
+# ---- promised properties
 
 
 @stateful_set.invariant(source="StatefulSet, at most one pod with a given identity")
-def one_pod_per_ordinal(p: Pod, q: Pod) -> Formula:
-    """The store has at most one pod of an ordinal."""
-    return (present(p) & present(q) & (ordinal(p) == ordinal(q))) >> (p == q)
+def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
+    """The store has at most one pod of an ordinal, terminating pods included. After a forced deletion two may still run."""
+    return (stored(p, i) & stored(q, i)) >> (p == q)
 
 
-@stateful_set.invariant(
-    source="kubernetes#29522", assumes=("deletions name the UID of the pod; the taint eviction controller omits it",)
-)
+@stateful_set.invariant(source="kubernetes#29522", assumes=(ONE_WRITER, "deletions name the UID of the pod"))
 def only_failed_are_deleted(p: Pod) -> Formula:
-    """Controllers delete no healthy pod."""
-    return deleted(p) >> failed(p)
+    """The controller deletes no healthy pod, unless a scale-down or an update has made that very pod surplus or outdated."""
+    return deleted(p) >> (failed(p) | displaced(p))
 
 
-stateful_set.needs_not("create.new_pod", "a UID is never used again")
+for guard in ("create.syncs", "create.claim_is_not_stale", "condemn.syncs", "finish.nothing_to_do"):
+    stateful_set.needs_not(guard, "it only decides whether the controller makes progress")
+for guard in ("give_claim_to_pod.is_surplus", "become_ready.exists", "remove.is_terminating", "collect_claim.pod_is_removed"):
+    stateful_set.needs_not(guard, "it only decides whether the controller makes progress")
+
+# ---- pictures
 
 
 @stateful_set.picture(Pod)
 def draw(view: View, p: object) -> str:
-    """`o1, exists, failed`."""
-    marks = {"exists": present, "failed": failed, "deletion sent": condemned, "deleted": deleted}
-    return ", ".join([str(view.value(ordinal, p)), *(word for word, relation in marks.items() if view.holds(relation, p))])
+    """`exists as o1, failed`."""
+    places = [f"exists as {i}" for i in view.those(stored, p)] + [f"cached as {i}" for i in view.those(cached, p)]
+    marks = {"ready": ready, "failed": failed, "outdated": outdated, "deletion sent": condemned, "terminating": terminating}
+    return ", ".join([*places, *(word for word, relation in marks.items() if view.holds(relation, p))])
 
 
-one = {"pod": 2, "ordinal": 1}
+@stateful_set.picture(Ordinal)
+def draw_ordinal(view: View, i: object) -> str:
+    """`wanted, stale claim`."""
+    marks = {"wanted": wanted, "stale claim": stale_claim, "stale claim in the cache": cached_claim}
+    return ", ".join(word for word, relation in marks.items() if view.holds(relation, i))
+
+
+# ---- witnesses, and runs that are impossible
+
+one = {"pod": 2, "ordinal": 1, "name": 2}
+FIRST, SECOND = {"p": 0}, {"p": 1}
+begin: Steps = ("scale_up", "start", ("create", FIRST))
+removal: Steps = ("observe", ("condemn", FIRST), ("delete", FIRST), ("remove", FIRST))
+replacement: Steps = ("observe", ("create", SECOND), ("become_ready", SECOND))
 
 stateful_set.sometimes(
     "pod_is_replaced",
     "A failed pod is replaced.",
-    Script(("create", "fail", "condemn", "delete", "create"), one),
-    exists(Pod, present),
+    Script((*begin, ("fail", FIRST), *removal, *replacement), one),
+    exists(Pod, Ordinal, lambda p, i: stored(p, i) & is_healthy(p)),
 )
-stateful_set.mutant(
+stateful_set.never(
     "name_is_not_checked",
-    "Two controllers create the same ordinal, and the API server accepts both.",
+    "The cache lacks a new pod, so the controller creates its ordinal again, and the API server accepts both.",
     breaks="one_pod_per_ordinal",
     without=["create.name_is_free"],
-    script=Script(("create", "create"), one),
+    script=Script((*begin, ("create", SECOND)), one),
 )
-stateful_set.mutant(
+stateful_set.never(
+    "names_are_generated",
+    "The cache lacks a new pod, so the controller creates its ordinal again, under another name.",
+    breaks="one_pod_per_ordinal",
+    without=["create.named_after_ordinal"],
+    script=Script((*begin, ("create", SECOND)), one),
+)
+stateful_set.never(
+    "healthy_pod_is_deleted",
+    "The controller deletes a healthy pod that is wanted and up to date.",
+    breaks="only_failed_are_deleted",
+    without=["condemn.has_failed_or_is_displaced"],
+    script=Script((*begin, ("become_ready", FIRST), *removal), one),
+)
+stateful_set.never(
     "kubernetes_29522",
     "The deletion of a failed pod is applied twice, without its UID. The second time it hits the new pod.",
     breaks="only_failed_are_deleted",
     without=["delete.uid_precondition"],
-    script=Script(("create", "fail", "condemn", "delete", "create", "delete"), one),
+    script=Script((*begin, ("fail", FIRST), *removal, *replacement, ("delete", SECOND)), one),
+)
+stateful_set.never(
+    "update_hits_replacement",
+    "As released, the delayed deletion of an outdated pod hits the updated one.",
+    breaks="only_failed_are_deleted",
+    without=["delete.uid_precondition"],
+    script=Script((*begin, ("update", FIRST), *removal, *replacement, ("delete", SECOND)), one),
+)
+stateful_set.never(
+    "scale_down_hits_replacement",
+    "As released, the delayed deletion of a surplus pod hits the one that a later scale-up has created.",
+    breaks="only_failed_are_deleted",
+    without=["delete.uid_precondition"],
+    script=Script((*begin, "scale_down", *removal, "scale_up", *replacement, ("delete", SECOND)), one),
 )

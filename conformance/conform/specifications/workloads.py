@@ -14,9 +14,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     is_healthy,
     items,
     labels,
-    name,
     namespace,
-    template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -25,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.availability import Ava
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSet
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
-from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import StatefulSet
+from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 
@@ -120,29 +118,17 @@ def _list_pods(objects: Objects, deployment: Object) -> list[Object]:
 
 
 def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
-    """In the specification, failure is the only reason to delete a pod. So one that is surplus or outdated counts as failed."""
+    """Other pods do not matter: the API server has accepted the name."""
     stateful_set = _find_workload(objects, "statefulsets", write.value)
-    if write.kind != "pods" or stateful_set is None or write.old is None or not write.deletes:
+    if write.kind != "pods" or stateful_set is None or not (write.creates or write.deletes):
         return None
-    pod = write.old
-    if has_ended(pod) or not _is_wanted(pod, stateful_set, objects):
-        pod = _set_phase(pod, "Failed")
-    return Excerpt(create_all("pods", [pod]), write._replace(old=pod, new=None))
-
-
-def _is_wanted(pod: Object, stateful_set: Object, objects: Objects) -> bool:
-    """Whether a pod has one of the ordinals, and needs no update."""
-    spec = stateful_set["spec"]
-    suffix = name(pod).rpartition("-")[2]
-    position = int(suffix) - (at(spec, "ordinals", "start") or 0) if suffix.isdecimal() else -1
-    if position not in range(size(stateful_set)):
-        return False
-    if at(spec, "updateStrategy", "type") == "OnDelete":
-        return True
-    if position < (at(spec, "updateStrategy", "rollingUpdate", "partition") or 0):
-        return True
-    revision = objects.get("controllerrevisions", labels(pod).get("controller-revision-hash", ""), namespace(pod))
-    return revision is not None and template_of(revision["data"]) == template_of(stateful_set)
+    revision = objects.get("controllerrevisions", labels(write.value).get(REVISION_LABEL, ""), namespace(write.value))
+    past = [
+        *create_all("statefulsets", [stateful_set]),
+        *create_all("controllerrevisions", filter(None, [revision])),
+        *create_all("pods", filter(None, [write.old])),
+    ]
+    return Excerpt(past, write)
 
 
 # ---- Jobs

@@ -142,6 +142,15 @@ def delete_current_stateful_pod(record):
     record.add("statefulset-controller", "pods", record.get("pods", "db-0"), None)
 
 
+def start_to_delete_current_stateful_pod(record):
+    current = record.get("pods", "db-0")
+    record.change("statefulset-controller", "pods", current, "metadata", deletionTimestamp="2030-01-01T00:00:00Z")
+
+
+def create_ordinal_under_another_name(record):
+    record.add_twin("statefulset-controller", record.get("pods", "db-0"))
+
+
 def count_success_twice(record):
     record.cut(lambda write: at(write.new, "status", "succeeded") == 1)
     record.change("job-controller", "jobs.batch", record.get("jobs.batch", "work"), "status", succeeded=2)
@@ -201,7 +210,9 @@ PLANTED = [
     (exceed_surge, "surge", "all_sizes_are_counted"),
     (reduce_before_new_pod_is_ready, "availability", "more_than_needed"),
     (recreate_before_old_pod_has_ended, "rolling_update", "pod_is_gone"),
-    (delete_current_stateful_pod, "stateful_set", "has_failed"),
+    (delete_current_stateful_pod, "stateful_set", "has_failed_or_is_displaced"),
+    (start_to_delete_current_stateful_pod, "stateful_set", "has_failed_or_is_displaced"),
+    (create_ordinal_under_another_name, "stateful_set", "named_after_ordinal"),
     (count_success_twice, "job", "counted"),
     (untrack_before_listing, "job", "is_listed"),
     (exceed_parallelism, "job", "below_parallelism"),

@@ -1,62 +1,168 @@
-"""The pods of a StatefulSet, in the terms of models/stateful_set.py.
+"""StatefulSets and their pods, in the terms of models/stateful_set.py.
 
-A controller's deletion means the pod that it has observed to fail, whatever the API server then finds under the name.
+The ordinal of a pod is the identity under which its peers know it: its host name. Its name in the store may differ, which the
+specification then rejects. Claims are omitted. Writes do not tell what the controller has cached, so each of its writes is
+explained with the present pods; no property of safety depends on the age of that cache.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
+    controller,
+    has,
+    has_ended,
+    is_deleted,
+    labels,
     name,
+    owners,
+    template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.models import stateful_set as spec
+
+AGENT = "statefulset-controller"
+REVISION_LABEL = "controller-revision-hash"
+
+
+class Members(NamedTuple):
+    """The wanted ordinals, the ordinal of each stored pod, and the pods in each condition. A removed pod keeps its conditions."""
+
+    wanted: set[str]
+    stored: dict[str, str]
+    outdated: set[str]
+    ready: set[str]
+    failed: set[str]
+    terminating: set[str]
 
 
 class StatefulSet(OfStore):
-    """All pods. The name of a pod stands for its ordinal."""
+    """The pods that StatefulSets have created."""
 
-    specification, kinds = spec.stateful_set, ("pods",)
+    specification, kinds = spec.stateful_set, ("statefulsets", "controllerrevisions", "pods")
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._members = Members(set(), {}, set(), set(), set(), set())
+        self._pods: dict[str, Write] = {}
+        """The latest write of each pod that belonged to a StatefulSet when it was created."""
+
+    def rigid(self, elements: Elements) -> Tuples:
+        return {spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]]}
 
     def fixed(self) -> Elements:
-        return {spec.Ordinal: [*map(name, self.versions("pods"))]}
-
-    def rigid(self, _elements: Elements) -> Tuples:
-        return {spec.ordinal: [(uid(pod), name(pod)) for pod in self.versions("pods")]}
+        ordinals = [ordinal for stateful_set in self.versions("statefulsets") for ordinal in _list_ordinals(stateful_set)]
+        return {spec.Name: [*ordinals, *map(_get_ordinal, self.versions("pods"))]}
 
     def state(self) -> Tuples:
         return {
-            spec.present: [pod for pod, write in self.last.items() if write.new],
-            spec.failed: [pod for pod, write in self.last.items() if _has_failed(write.value)],
+            spec.runs: [()],
+            spec.wanted: self._members.wanted,
+            spec.stored: self._members.stored.items(),
+            spec.name: [(pod, name(write.value)) for pod, write in self._pods.items()],
+            spec.outdated: self._members.outdated,
+            spec.ready: self._members.ready,
+            spec.failed: self._members.failed,
+            spec.terminating: self._members.terminating,
+            spec.stale_claim: [],
         }
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        pod = {"p": uid(write.value)}
-        if write.creates:
-            yield "create", pod
-        if _has_failed(write.new) and not _has_failed(write.old):
-            yield "fail", pod
-        if write.new is None and write.actor == "statefulset-controller":
-            meant = at(write.body, "preconditions", "uid") or self._last_failed(write.value)
-            yield "condemn", {"p": meant}
-            yield "delete", pod | {"q": meant}
-        elif write.new is None:
-            yield "evict", pod
+        old = self._members
+        pod = uid(write.value)
+        is_member = pod in self._pods or (write.kind == "pods" and write.creates and _has_stateful_set(write.value))
+        if is_member:
+            self._pods[pod] = write
+        self._members = self._find_members()
+        if is_member and write.creates:
+            ordinal = _get_ordinal(write.value)
+            yield "observe", {}
+            yield "observe_claim", {"i": ordinal}
+            yield "create", {"p": pod, "i": ordinal, "n": name(write.value)}
+        elif is_member and write.deletes and write.actor == AGENT:
+            yield from self._explain_deletion(write, old)
+            old = old._replace(terminating=old.terminating | {pod})
+        yield from _explain_others(old, self._members)
 
-    def _last_failed(self, pod: Object) -> str:
-        """Return the uid of the last failed pod with this pod's name, or its own uid."""
-        namesakes = [write.value for write in self.last.values() if name(write.value) == name(pod)]
-        return uid([pod, *filter(_has_failed, namesakes)][-1])
+    def _explain_deletion(self, write: Write, old: Members) -> Iterator[Proposal]:
+        """A deletion without a UID or a reason is meant for a predecessor of the same name, if there was one."""
+        pod = uid(write.value)
+        arguments = {"p": pod, "i": old.stored[pod]}
+        meant = at(write.body, "preconditions", "uid")
+        if meant is None:
+            has_reason = pod in old.failed | old.outdated or old.stored[pod] not in old.wanted
+            namesakes = [other for other, last in self._pods.items() if name(last.value) == name(write.value)]
+            meant = pod if has_reason else namesakes[0]
+        if meant == pod:
+            yield "observe", {}
+            yield "condemn", arguments
+        yield "delete", arguments | {"q": meant}
+
+    def _find_members(self) -> Members:
+        stateful_sets = [write.new for write in self.latest("statefulsets").values() if write.new]
+        pods = self._pods.items()
+        return Members(
+            wanted={ordinal for stateful_set in stateful_sets for ordinal in _list_ordinals(stateful_set)},
+            stored={pod: _get_ordinal(write.value) for pod, write in pods if write.new},
+            outdated={pod for pod, write in pods if self._is_outdated(write.value)},
+            ready={pod for pod, write in pods if has(write.value, "Ready")},
+            failed={pod for pod, write in pods if has_ended(write.value)} | self._members.failed,
+            terminating={pod for pod, write in pods if is_deleted(write.new)},
+        )
+
+    def _is_outdated(self, pod: Object) -> bool:
+        """Whether the update strategy replaces a pod. One whose revision is unknown may have any template."""
+        if controller(pod) not in self.last:
+            return False
+        stateful_set = self.last[controller(pod)].value
+        strategy = stateful_set["spec"].get("updateStrategy") or {}
+        partition = at(strategy, "rollingUpdate", "partition") or 0
+        if strategy.get("type") == "OnDelete" or _get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
+            return False
+        revisions = [write.value for write in self.latest("controllerrevisions").values()]
+        templates = [template_of(found["data"]) for found in revisions if name(found) == labels(pod).get(REVISION_LABEL)]
+        return template_of(stateful_set) not in templates
 
 
-def _has_failed(pod: Object | None) -> bool:
-    return bool(at(pod, "status", "phase") == "Failed")
+def _explain_others(old: Members, new: Members) -> Iterator[Proposal]:
+    """Yield what users, kubelets and other clients have done."""
+    for action, parameter, elements in (
+        ("scale_up", "i", new.wanted - old.wanted),
+        ("scale_down", "i", old.wanted - new.wanted),
+        ("update", "p", new.outdated - old.outdated),
+        ("roll_back", "p", old.outdated - new.outdated),
+        ("become_unready", "p", old.ready - new.ready),
+        ("fail", "p", new.failed - old.failed),
+        ("evict", "p", new.terminating - old.terminating),
+    ):
+        for element in sorted(elements):
+            yield action, {parameter: element}
+    ordinals = old.stored | new.stored
+    for pod in sorted(new.ready - old.ready):
+        yield "become_ready", {"p": pod, "i": ordinals[pod]}
+    for pod in sorted(old.stored.keys() - new.stored.keys()):
+        yield "remove", {"p": pod, "i": ordinals[pod]}
+
+
+def _has_stateful_set(pod: Object) -> bool:
+    return any(owner.get("controller") and owner["kind"] == "StatefulSet" for owner in owners(pod))
+
+
+def _get_ordinal(pod: Object) -> str:
+    return at(pod, "spec", "hostname") or name(pod)
+
+
+def _list_ordinals(stateful_set: Object) -> list[str]:
+    start = at(stateful_set, "spec", "ordinals", "start") or 0
+    return [f"{name(stateful_set)}-{number}" for number in range(start, start + size(stateful_set))]
 
 
 STATEFUL_SET = of_store(StatefulSet)

@@ -29,7 +29,7 @@ from kubeproof.impl.controllers import deployment
         ("nodes", "renewed-lease", {"renew", "observe", "time_passes", "evict"}),
         ("replica_set", "replica-set-crash", {"create", "apply_creation"}),
         ("ownership", "late-collector", {"delete", "get", "look_up", "collect"}),
-        ("stateful_set", "failed-ordinal", {"create", "fail", "condemn", "delete"}),
+        ("stateful_set", "failed-ordinal", {"create", "fail", "condemn", "delete", "remove"}),
         ("scheduling", "deleted-pod", {"assume", "bind", "forget"}),
     ],
 )
