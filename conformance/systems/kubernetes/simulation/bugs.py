@@ -74,7 +74,7 @@ FOUND = (
     Found("synced_after_snapshot", "partition,slow_disk,cloud", 2, "convergence"),
     Found("uid_of_deletion_ignored", "late_server", 7, "pods_end_first"),
     Found("unit_rate_lost", "outage", 1, "convergence", workload="losses"),
-    Found("unknown_binding_forgotten", "partition,pause", 1, "spread_over_nodes", workload="agents"),
+    Found("unknown_binding_forgotten", "late_server,partition", 6, "spread_over_nodes", workload="agents"),
     Found("unknown_outcome_taken_as_renewed", "partition,pause,slow_disk", 1, "one_active_leader"),
     Found("unseen_accounts_missing", "late_events", 2, "owned_objects_stay", workload="ownership"),
     Found("unseen_namespace_missing", "late_server", 3, "own_writes_seen"),
