@@ -14,7 +14,7 @@ from itertools import groupby, permutations, takewhile
 from statistics import mode
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.states import CURRENT, EARLIER, OF_SETUP, Fields, Path, State, Value, shown
+from kubeproof.conformance.operators.states import CURRENT, EARLIER, OF_SETUP, ORDER, Fields, Path, State, Value, shown
 
 Place = tuple[str, Path]
 """The name of an object, and a field of it."""
@@ -129,7 +129,8 @@ class Shape(NamedTuple):
     def _of_fields(self, name: str, expected: Fields, got: Fields) -> Iterator[Difference]:
         for path in sorted({path for path, _ in expected.items() ^ got.items()}):
             mask = self.masks.get(path)
-            if not (mask and mask.admits(got.get(path))) and not self._has_random_key(path):
+            is_admitted = mask and (path[-1] == ORDER or mask.admits(got.get(path)))  # Six runs do not show all orders.
+            if not is_admitted and not self._has_random_key(path):
                 yield Difference(name, path, expected.get(path), got.get(path))
 
     def _has_random_key(self, path: Path) -> bool:
@@ -158,7 +159,9 @@ class Expected(NamedTuple):
         found = cls({name: Shape.learnt(*([_named(each, name) for each in runs] for runs in (samples, timed))) for name in names})
         # Of two fields that agree, the one with less text around the value is taken for the original.
         patterns = sorted(
-            (len(mask.pattern.pattern), place, mask.pattern.groups) for place, mask in found.masks() if mask.pattern
+            (len(mask.pattern.pattern), place, mask.pattern.groups)
+            for place, mask in found.masks()
+            if mask.pattern and place[1][-1] != ORDER
         )
         gaps = {place: count for _, place, count in patterns}
         candidates = (
@@ -202,6 +205,12 @@ class Expected(NamedTuple):
         texts = [_digested(each[copy.part], copy.digest) for each in parts if each and len(each[copy.part]) >= RANDOM_MIN]
         targets = [str(fields.get(other_path)) for fields in state.get(other, ())]
         return bool(targets) and all(any(text in target for text in texts) for target in targets)
+
+
+def get_value(state: State, place: Place) -> Value | None:
+    """Return the value of a field, if exactly one object has that name."""
+    objects = state.get(place[0], ())
+    return objects[0].get(place[1]) if len(objects) == 1 else None
 
 
 def _named(state: State, name: str) -> Sequence[Fields]:

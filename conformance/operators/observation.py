@@ -9,7 +9,8 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness import record as raw
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.masks import Place
-from kubeproof.conformance.operators.states import OF_SETUP, Normaliser, RandomNames, State, is_derived
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, Normaliser, RandomNames, State, is_derived
+from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.apiserver.strategy import Object
 
 CREATED, DELETED = "created", "deleted"
@@ -45,6 +46,8 @@ class Observer:
         if write.actor in AUTHORS:
             name = self.normaliser.name(subject_of(write))
             self.authored |= {name, name + OF_SETUP}
+            if write.actor == OPERATOR and write.key.resource == "pods" and is_deleted(write.new) and not is_deleted(write.old):
+                self.normaliser.restarts[name] = write.step
 
     def state(self, state: raw.State) -> State:
         """Normalise the state after the writes so far."""
@@ -143,5 +146,6 @@ def _rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterat
             before, after = normaliser.fields(write.old), normaliser.fields(write.new)
             for path, old in before.items():
                 new = after.get(path)
-                if isinstance(old, str) and isinstance(new, str) and old != new and path[0] not in ("status", "metadata"):
+                is_content = path[0] not in ("status", "metadata") and path[-1] != ORDER
+                if isinstance(old, str) and isinstance(new, str) and old != new and is_content:
                     yield Rewrite((normaliser.name(write.new), path), old, new)

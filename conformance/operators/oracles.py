@@ -10,15 +10,16 @@ from typing import NamedTuple
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.harness.inputs import Fault, Step
 from kubeproof.conformance.operators.harness.record import Denied, Record
-from kubeproof.conformance.operators.masks import Difference
+from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.operators.states import OF_SETUP, ROLLOUT, State, Value, shown
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, State, Value, has_timed_template, shown
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 
 NAMED = 2
 """An effect names this many objects or fields, and counts the others."""
 VALUE_LENGTH_MAX = 40
+RENEWED, NOT_RENEWED = "a new value", "the value of the previous step"
 
 
 class Finding(NamedTuple):
@@ -63,13 +64,16 @@ class Oracles(NamedTuple):
         notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
         for step, state in enumerate(run.states):
             if state is not None:
-                wrong, harmless = self.of_state(faults, step, state, run.authored)
+                wrong, harmless = self.of_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
                 found += [wrong] if wrong else []
                 notes += harmless
         if record.ending.reason == "step-rejected":
             step = record.ending.step
             found.append(Finding.of(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
         explained = {each.object for finding in found for each in finding.differences if not each.path}
+        if any(fault.kind == "touch" for fault in faults):
+            # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
+            explained |= {name for _, name in run.counted(reference.authored) if name not in run.authored}
         found += self._of_counts(run, explained)
         if places := sorted({*reference.regenerated_in(run)} - reference.regenerated):
             fields = [f"{shown(path)} of {name}" for name, path in places]
@@ -77,10 +81,14 @@ class Oracles(NamedTuple):
         return found, sorted(set(notes))
 
     def of_state(
-        self, faults: Sequence[Fault], step: int, state: State, authored: Iterable[str]
+        self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]
     ) -> tuple[Finding | None, list[str]]:
-        """What is wrong in the state after a step, and notes. `authored` has the objects that the operator has written."""
+        """What is wrong in the state after a step, and notes.
+
+        `previous` is the state before the step, if it has converged. `authored` has the objects that the operator has written.
+        """
         wrong, notes = [], []
+        subtle = []
         for each in self.reference.expected[step].differences(state):
             if each.path == ROLLOUT and not _is_rollout_missed(each, faults):
                 continue
@@ -88,8 +96,11 @@ class Oracles(NamedTuple):
                 notes.append(f"{shown(each.path)} of {each.object} differs")
             elif any(self._is_left_by_skipped_step(each, fault, step) for fault in faults):
                 notes.append(f"{each.object} is missing if the operator never observes the step that causes it")
+            elif _is_subtle(each, state):
+                subtle.append(each)
             else:
                 wrong.append(each)
+        wrong = wrong or subtle or [*self._find_not_renewed(step, state, previous or {})]
         if not wrong:
             return None, notes
         # What built-in controllers make of a wrong object, and the status of a wrong spec, are consequences.
@@ -103,6 +114,13 @@ class Oracles(NamedTuple):
         own = [each for each in finding.differences if each.path[:1] == ("status",) and each.object in self.reference.authored]
         is_consequence = own and finding.differences[0].path[:1] != ("status",)
         return [_of_differences(own, own, finding.step or 0)] if is_consequence else []
+
+    def _find_not_renewed(self, step: int, state: State, previous: State) -> Iterator[Difference]:
+        """Yield the masked fields that keep their values in a step that replaces them in each run without a fault."""
+        for place in self.reference.renewed.get(step, ()):
+            value = get_value(state, place)
+            if value is not None and value == get_value(previous, place):
+                yield Difference(*place, RENEWED, NOT_RENEWED)
 
     def _of_denials(self, record: Record) -> Iterator[Finding]:
         """What is denied without any fault is reported once, not for each test."""
@@ -142,12 +160,24 @@ class Oracles(NamedTuple):
             explained = explained | {*extra}  # what is created once more is also deleted once more
 
 
+def _is_subtle(difference: Difference, state: State) -> bool:
+    """Whether a difference counts only if there is no other. It follows from many, and is no part of their ids."""
+    if difference.path == ROLLOUT:
+        return not any(map(has_timed_template, state.get(difference.object, ())))
+    return difference.path[-1:] == (ORDER,)
+
+
 def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
     """Whether the last rollout is too early. An operator that observes two steps as one may find that they need none."""
-    expected, got = difference.expected, difference.got
+    expected, got = difference.expected, difference.got or 0
     if not (isinstance(expected, int) and isinstance(got, int)):
         return False
-    return got < expected and not any(each.span > 1 and each.step <= expected < each.step + each.span for each in faults)
+    for fault in faults:
+        # With `next-step`, a rollout in the first step shows that the operator has observed it by itself.
+        is_joined = fault.span > 1 and not (fault.kind == "next-step" and got == fault.step)
+        if is_joined and fault.step <= expected < fault.step + fault.span:
+            return False
+    return got < expected
 
 
 def _of_differences(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
@@ -189,7 +219,7 @@ def value_of(difference: Difference, value: Value | None) -> str:
     """One side of a difference. The data of Secrets are hidden, as `kubectl diff` hides them: the setup may have real ones."""
     if value is None:
         return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
-    if difference.object.startswith("Secret ") and difference.path[0] == "data" and value:
+    if difference.object.startswith("Secret ") and difference.path[0] == "data" and value not in ("", RENEWED, NOT_RENEWED):
         return f"<hidden, {'expected' if value == difference.expected else 'different'}>"
     return value if isinstance(value, str) and value else json.dumps(value)
 

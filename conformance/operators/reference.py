@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Denied, Record
-from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place
+from kubeproof.conformance.operators.masks import RANDOM_MIN, Difference, Expected, Place, get_value
 from kubeproof.conformance.operators.observation import Observation, Observer, subject_of
-from kubeproof.conformance.operators.states import OF_SETUP, RandomNames, State
+from kubeproof.conformance.operators.states import OF_SETUP, ORDER, RandomNames, State
 
 
 class Reference(NamedTuple):
@@ -17,6 +17,7 @@ class Reference(NamedTuple):
 
     `literal` is the text of the plan's steps. `regenerated` has the random values that change without a fault, too.
     `timed` has the steps in which a timer has fired that is slower than the patience of a test.
+    `renewed` has for each step the random values that it replaces in every run, such as a password that it rotates.
     """
 
     literal: str
@@ -28,6 +29,7 @@ class Reference(NamedTuple):
     regenerated: frozenset[Place] = frozenset()
     denied: frozenset[Denied] = frozenset()
     timed: frozenset[int] = frozenset()
+    renewed: Mapping[int, Sequence[Place]] = {}
 
     @classmethod
     def learnt(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:
@@ -55,7 +57,20 @@ class Reference(NamedTuple):
             denied=frozenset(each for record in records for each in record.denied),
             timed=timed,
         )
-        return found._replace(regenerated=frozenset(place for run in runs for place in found.regenerated_in(run)))
+        return found._replace(
+            regenerated=frozenset(place for run in runs for place in found.regenerated_in(run)),
+            renewed={step: [*found._find_renewed(step, runs)] for step in range(1, len(states))},
+        )
+
+    def _find_renewed(self, step: int, runs: Sequence[Observation]) -> Iterator[Place]:
+        pairs = [run.states[step - 1 : step + 1] for run in runs if len(run.states) > step]
+        for place, mask in self.expected[step].masks():
+            name, path = place
+            if not mask.pattern or name not in self.authored or path[0] == "status" or path[-1] == ORDER:
+                continue
+            values = [[get_value(state or {}, place) for state in pair] for pair in pairs]
+            if all(None not in pair and pair[0] != pair[1] for pair in values):
+                yield place
 
     def is_outdated(self, step: int, difference: Difference) -> bool:
         """Whether a field still has the value that is expected before the step."""

@@ -11,7 +11,7 @@ import json
 import re
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
@@ -28,22 +28,46 @@ TIME, CURRENT, EARLIER = "<time>", "<current generation>", "<earlier generation>
 HASH = "*"
 """Stands for the hash of a pod template, which differs between runs if the template has a timestamp."""
 ROLLOUT = ("the step of the last rollout",)
-"""An additional field of a workload whose pod template has a timestamp. Nothing else shows whether that was renewed."""
+"""An additional field of a workload, and of a pod that the operator restarts itself. Nothing else may show that this happened."""
+ORDER = "[order]"
+"""The key of an additional field of a list whose order matters: its items as they follow each other."""
 OF_SETUP = " of the setup"
 """Ends the name of an object that existed before the operator started. A state has only what has changed in it."""
 DAY_S = 86_400
-ORDERED = frozenset({"args", "command"})
-"""All other lists are compared as sets, since many are made from Go's maps, in any order."""
-IDENTIFYING = ("name", "type", "key", "mountPath", "containerPort", "port")
-ASSIGNED = re.compile(
-    r"nodeName|hostIPs?|(healthCheckN|n)odePort|containerID|.*/selected-node|.*resource-?version", re.IGNORECASE
+WORDS = frozenset({"args", "command"})
+"""The items of these lists mean nothing by themselves. All others are compared one by one, in any order."""
+ORDERED = frozenset(
+    {"containers", "initContainers", "env", "envFrom", "sources", "nameservers", "searches", "ipFamilies"}
+    | {"rules", "paths", "routes", "http", "tcp", "matches", "filters", "middlewares", "relabelings", "metricRelabelings"}
+    | {"webhooks", "mutations", "variables", "steps", "stages", "pipeline", "patches"}
 )
+"""The lists that also have an ORDER, outside of a status. Many others are made from Go's maps, and their order means nothing."""
+ADDITIVE = frozenset({"Role", "ClusterRole"})
+"""The kinds whose rules only add up."""
+IDENTIFYING = ("name", "type", "key", "mountPath", "containerPort", "port")
+ASSIGNED = re.compile(r"nodeName|hostIPs?|(healthCheckN|n)odePort|containerID|.*/selected-node|resourceVersion", re.IGNORECASE)
 """Keys of what the cluster assigns in the order of requests."""
 PLACEMENT = frozenset(("metadata", "labels", f"topology.kubernetes.io/{name}") for name in ("zone", "region"))
 """The labels that a pod gets from its node (the admission plugin PodTopologyLabels)."""
 OMITTED = frozenset(
     {"apiVersion", "kind", "metadata.uid", "metadata.resourceVersion", "metadata.generation", "metadata.managedFields"}
 )
+_COLLISIONS = ("status", "collisionCount")
+_BINDING = ("metadata", "annotations", "pv.kubernetes.io/bound-by-controller")
+BOOKKEEPING: dict[tuple[str, str], tuple[Path, ...]] = {
+    ("apps/v1", "Deployment"): (_COLLISIONS,),
+    ("apps/v1", "StatefulSet"): (_COLLISIONS,),
+    ("apps/v1", "DaemonSet"): (_COLLISIONS,),
+    ("apps/v1", "ReplicaSet"): tuple(
+        ("metadata", "annotations", f"deployment.kubernetes.io/{name}")
+        for name in ("revision-history", "desired-replicas", "max-replicas")
+    ),
+    ("batch/v1", "Job"): (("status", "uncountedTerminatedPods"),),
+    ("policy/v1", "PodDisruptionBudget"): (("status", "disruptedPods"),),
+    ("v1", "PersistentVolume"): (_BINDING,),
+    ("v1", "PersistentVolumeClaim"): (_BINDING,),
+}
+"""What built-in controllers note for themselves about the way to a state."""
 TEMPLATE_OWNERS = {"ReplicaSet": {"Deployment"}, "ControllerRevision": {"StatefulSet", "DaemonSet"}}
 """The kinds in which built-in controllers keep pod templates, each with the kinds of their owners."""
 MAPS = frozenset({"status", "annotations", "labels", "data"})
@@ -106,6 +130,8 @@ class Normaliser:
         self._names: dict[tuple[str, str], str] = {}
         self.rollouts: dict[str, int] = {}
         """For the uid of each workload the last step in which its pod template has changed."""
+        self.restarts: dict[str, int] = {}
+        """For the name of a pod the last step in which the operator has deleted one of that name."""
         self._alive: set[str] = set()
         self._fields: dict[int, tuple[Object, Fields]] = {}
         """The objects of earlier states by their ids. Their fields stay the same for as long as the aliases and `_alive` do."""
@@ -150,7 +176,10 @@ class Normaliser:
                 name = self.name(now)
                 if id(now) not in self._fields:
                     self._fields[id(now)] = now, self._with_rollout(now, self.fields(now, alive))
-                found.setdefault(name, []).append(self._fields[id(now)][1])
+                fields = self._fields[id(now)][1]
+                if name in self.restarts:
+                    fields = fields | {ROLLOUT: self.restarts[name]}
+                found.setdefault(name, []).append(fields)
             elif initial and not is_derived(initial) and (changes := self._changes(initial, now, alive)):
                 found[self.name(initial) + OF_SETUP] = [changes]
         return found
@@ -181,8 +210,10 @@ class Normaliser:
                 return TIME if part > 1e9 and self._text(str(part)) == TIME else part
             return part
 
-        found = dict(_leaves(normalised(value, ()), ()))
+        found = dict(_leaves(normalised(value, ()), (), () if value["kind"] in ADDITIVE else ORDERED))
         found.pop(("metadata", "name"), None)
+        for start in BOOKKEEPING.get((value["apiVersion"], value["kind"]), ()):
+            found = {path: leaf for path, leaf in found.items() if path[: len(start)] != start}
         return found
 
     def _changes(self, initial: Object, now: Object | None, alive: set[str]) -> Fields:
@@ -193,8 +224,7 @@ class Normaliser:
 
     def _with_rollout(self, value: Object, fields: Fields) -> Fields:
         step = self.rollouts.get(value["metadata"].get("uid", ""))
-        of_template = (each for path, each in fields.items() if path[:2] == ("spec", "template"))
-        return fields | {ROLLOUT: step} if step is not None and any(TIME in str(each) for each in of_template) else fields
+        return fields if step is None else fields | {ROLLOUT: step}
 
     def _alias(self, text: str, alias: str) -> None:
         if text not in self._aliases:
@@ -240,6 +270,11 @@ def is_derived(value: Object) -> bool:
         case "EndpointSlice":
             return str(labels.get("endpointslice.kubernetes.io/managed-by")).endswith("-controller.k8s.io")
     return False
+
+
+def has_timed_template(fields: Fields) -> bool:
+    """Whether the pod template of a workload has a timestamp."""
+    return any(path[:2] == ("spec", "template") and TIME in str(value) for path, value in fields.items())
 
 
 def shown(path: Path) -> str:
@@ -288,23 +323,30 @@ def _revision(value: Object) -> Revision | None:
     return Revision(int(number), owners[0], suffix) if is_hashed else None
 
 
-def _leaves(value: Any, path: Path) -> Iterator[tuple[Path, Value]]:
+def _leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
     if isinstance(value, dict):
         for key, each in value.items():
-            yield from _leaves(each, (*path, key))
+            yield from _leaves(each, (*path, key), ordered)
         if not value and path and path[-1] not in MAPS:
             yield path, "{}"
     elif isinstance(value, list):
-        items = (
-            value if path[-1] in ORDERED or len(value) < 2 else sorted(value, key=lambda each: json.dumps(each, sort_keys=True))
-        )
-        if all(isinstance(each, dict) for each in items):
-            for key, each in zip(_keys(items), items, strict=True):
-                yield from _leaves(each, (*path, f"[{key}]"))
-        else:
-            yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
+        yield from _leaves_of_list(value, path, ordered)
     elif value is not None:
         yield path, value
+
+
+def _leaves_of_list(value: list[Any], path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
+    is_set = path[-1] not in WORDS and len(value) > 1
+    items = sorted(value, key=lambda each: json.dumps(each, sort_keys=True)) if is_set else value
+    keys: Sequence[object] = items
+    if all(isinstance(each, dict) for each in items):
+        keys = _keys(items)
+        for key, each in zip(keys, items, strict=True):
+            yield from _leaves(each, (*path, f"[{key}]"), ordered)
+    else:
+        yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
+    if is_set and path[-1] in ordered and path[0] != "status":
+        yield (*path, ORDER), ", ".join(str(keys[items.index(each)]) for each in value)
 
 
 def _keys(items: Sequence[dict[str, Any]]) -> Sequence[object]:

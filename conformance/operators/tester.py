@@ -99,7 +99,9 @@ class Tester:
         findings, notes = judge.oracles.check(record, judge.broken, judge.normalised(record))
         if findings:
             return outcome
-        return outcome._replace(record=record._replace(states=(), writes=(), timeline=()), is_clean=True, notes=notes)
+        return outcome._replace(
+            record=record._replace(states=(), writes=(), timeline=(), requests=()), is_clean=True, notes=notes
+        )
 
     def _get_harness(self) -> Harness:
         from kubeproof.conformance.operators.harness.runner import Harness
@@ -182,7 +184,9 @@ class _Judge(InvariantJudge):
         if not task.reference.expected:
             return None
         self._judged[step] = state, (normalised := self._observer.state(state))
-        wrong, _ = self.oracles.of_state(task.test.faults, step, normalised, self._observer.authored)
+        is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
+        previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
+        wrong, _ = self.oracles.of_state(task.test.faults, step, normalised, previous, self._observer.authored)
         if wrong:
             return None if wrong.id in self._tester.accepted or task.last is not None else False
         if unmet := self.unmet(step, state):

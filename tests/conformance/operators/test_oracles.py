@@ -159,6 +159,102 @@ def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int
     assert [each.effect for each in found[:1]] == [effect] * is_found
 
 
+def two_steps(story: Story, fault: Fault = DOWN) -> list[str]:
+    """The effects in a test of a story with two steps."""
+    return [each.effect for each in oracles_of(story, ["patch"] * 2).check(recorded(story, 9, fault), {})[0]]
+
+
+@pytest.mark.parametrize("key", ["config-resource-version", "config-revision", "resourceVersion"])
+@pytest.mark.parametrize(
+    ("fault", "is_found"),
+    [(DOWN, True), (Fault("next-step", 1, span=2), True), (Fault("hold", 1, span=2), False)],
+    ids=["one step", "next step", "joined steps"],
+)
+def test_a_missing_rollout_is_counted_whatever_its_annotation(key: str, fault: Fault, is_found: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        for step in (1,) if is_test else (1, 2):
+            it.put("Deployment", "a", spec={"template": {"metadata": {"annotations": {key: str(it.random.random())}}}})
+            it.writes[-1] = it.writes[-1]._replace(key=Key("deployments.apps", "default", "a"))
+            if step == 1:
+                it.end_step(is_skipped=is_test and fault.span > 1)
+
+    assert two_steps(story, fault) == ["after step 2, the step of the last rollout of Deployment a is 1, not 2"] * is_found
+
+
+@pytest.mark.parametrize("is_missed", [True, False])
+def test_a_missing_restart_of_a_pod_is_counted(is_missed: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        pod = it.put("Pod", "a-", actor="controller")
+        it.end_step()
+        if not (is_test and is_missed):
+            it.delete(pod)
+            it.put("Pod", "a-", actor="controller")
+
+    assert two_steps(story) == ["after step 2, the step of the last rollout of pod a-* is absent, not 2"] * is_missed
+
+
+@pytest.mark.parametrize(("rotates", "rotates_in_test"), [(True, False), (True, True), (False, False)])
+def test_a_masked_value_must_change_when_it_does_without_a_fault(rotates: bool, rotates_in_test: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.secret("a", password=it.word())
+        it.end_step()
+        if rotates_in_test if is_test else rotates:
+            it.secret("a", password=it.word())
+
+    effect = "after step 2, data.password of Secret a is the value of the previous step, not a new value"
+    assert two_steps(story) == [effect] * (rotates != rotates_in_test)
+
+
+@pytest.mark.parametrize(
+    ("kind", "part", "key", "is_found"),
+    [
+        ("Pod", "spec", "initContainers", True),
+        ("Pod", "spec", "env", True),
+        ("Ingress", "spec", "rules", True),
+        ("Role", "spec", "rules", False),
+        ("Pod", "spec", "volumes", False),
+        ("Shop", "status", "rules", False),
+    ],
+)
+@pytest.mark.parametrize("field", ["name", "host"])
+def test_the_order_of_a_list_counts_where_it_matters(kind: str, part: str, key: str, is_found: bool, field: str) -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put(kind, "a", **{part: {key: [{field: each} for each in ("ba" if is_test else "ab")]}})
+
+    assert [f"{part}.{key}[order] of " in each.effect for each in findings(story)] == [True] * is_found
+
+
+def test_an_order_that_varies_without_a_fault_is_masked() -> None:
+    def story(it: History, _: bool) -> None:
+        it.put("Pod", "a", spec={"env": [{"name": each} for each in it.random.sample("abc", 3)]})
+
+    assert findings(story) == []
+    assert oracles_of(story).reference.masks() == ["pod a: spec.env[order]"]
+
+
+def test_an_order_is_no_part_of_the_id_of_another_effect() -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put("Pod", "a", spec={"env": [{"name": each} for each in ("ab" if is_test else "abc")]})
+
+    assert [each.signature for each in findings(story)] == [{"pod a spec.env[c].name None"}]
+
+
+def test_a_version_that_is_the_same_in_all_runs_is_compared() -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put("Shop", "a", {"annotations": {"resource-version": "v1" if is_test else "v2"}})
+
+    assert [each.property for each in findings(story)] == ["same_state"]
+
+
+@pytest.mark.parametrize(("version", "is_found"), [("apps/v1", False), ("example.com/v1", True)])
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+def test_collisions_are_the_matter_of_built_in_controllers(kind: str, version: str, is_found: bool) -> None:
+    def story(it: History, is_test: bool) -> None:
+        it.put(kind, "a", apiVersion=version, status={"collisionCount": 1} if is_test else {})
+
+    assert bool(findings(story)) == is_found
+
+
 @pytest.mark.parametrize(("form", "is_time"), [("%Y%m%d%H%M%S", True), ("%Y%m%d-%H%M", True), ("20200101%H%M%S", False)])
 def test_a_time_of_today_in_a_name(form: str, is_time: bool) -> None:
     name = f"backup-{time.strftime(form)}"
