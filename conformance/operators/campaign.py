@@ -7,7 +7,7 @@ import os
 import re
 import shutil
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import count
 from pathlib import Path
 from zlib import crc32
@@ -79,6 +79,8 @@ class Campaign(ABC):
         """Why no fault was tried."""
         self.applicable: list[Case] = []
         """The tests with faults, also those that the user has not selected."""
+        self.unsampled = 0
+        """The number of further tests that apply, but would cost too much."""
         self.checked_rules: set[str] = set()
         """The rules of Kubernetes that a write of some test could have violated."""
         self.unchecked_rules: dict[str, str] = {}
@@ -100,8 +102,6 @@ class Campaign(ABC):
 
     def run(self) -> None:
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
-        from kubeproof.conformance.operators.harness.faults import single_faults
-
         by_order = self._learn()
         self._settle()
         found = [it for each in self.ledger.having(Status.CONFIRMED) if each.failure for it in each.failure.findings]
@@ -110,7 +110,7 @@ class Campaign(ABC):
         elif not any(write.point for record in self.samples for write in record.writes):
             self.stopped_by = f"{self.operator.title} writes nothing in these steps"
         elif not (self.options.replay or "").startswith(NO_FAULT):
-            self._test([Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])])
+            self._test(self._list_cases(by_order))
             if self.options.has_pairs:
                 self._test(self._pairs())
         self._kept.forget()
@@ -118,6 +118,10 @@ class Campaign(ABC):
     @abstractmethod
     def replay_words(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
+
+    def list_doubts(self) -> list[Finding]:
+        """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
+        return []
 
     # ---- oracles
 
@@ -191,6 +195,12 @@ class Campaign(ABC):
         raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
 
     # ---- with faults
+
+    def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
+        """Return the tests with one fault, judging by the runs without any."""
+        from kubeproof.conformance.operators.harness.faults import single_faults
+
+        return [Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])]
 
     def _test(self, cases: Sequence[Case]) -> None:
         self.applicable += cases

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Sequence
+from collections.abc import Container, Mapping, Sequence
 
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.harness.inputs import Order
-from kubeproof.conformance.operators.harness.record import Denied
+from kubeproof.conformance.operators.harness.record import Denied, Record
+from kubeproof.conformance.operators.health import list_doubts
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Finding, Oracles
@@ -16,6 +17,7 @@ from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 
 SAMPLES_MAX = 24
 
@@ -35,6 +37,28 @@ class OperatorCampaign(Campaign):
         words += ["--service-account", options.service_account] if options.service_account else []
         words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
         return [*words, "--", *self.operator.command]
+
+    def list_doubts(self) -> list[Finding]:
+        """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
+        return list_doubts(self.plan, self.reference, self.samples)
+
+    def _usable(self, outcome: Outcome) -> Outcome:
+        for step in outcome.record.steps_without_effect:
+            problem = f"step {step} has no effect: the API server accepts it, but its object stays as it is"
+            raise InvalidInput(self.plan.file, self.plan.lines[step - 1], problem)
+        return super()._usable(outcome)
+
+    def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
+        """Add the races, in the first order. Unless the user selects tests, they at most double their number."""
+        from kubeproof.conformance.operators.harness.races import list_races
+
+        cases = super()._list_cases(by_order)
+        order = self.orders[0]
+        races = list_races(self.operator, by_order[order], [case.faults[0] for case in cases if case.order == order])
+        if not (self.options.only or self.options.replay):
+            self.unsampled = max(0, len(races) - len(cases))
+            races = races[: len(cases)]
+        return cases + [Case((fault,), order) for fault in races]
 
     def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
         findings: list[Finding] = []

@@ -228,6 +228,10 @@ class _Reader(NamedTuple):
         target = read((*field, verb), given)
         if verb == "delete" and (policy := target.get("propagationPolicy", POLICIES[0])) not in POLICIES:
             raise self.invalid((*field, verb, "propagationPolicy"), unknown_value(str(policy), POLICIES))
+        if "subresource" in target:
+            self.name((*field, verb, "subresource"), target["subresource"])
+            if verb not in ("patch", "apply"):
+                raise self.invalid((*field, verb, "subresource"), "expected it only in `patch` and `apply`")
         return Step(cast(Verb, verb), target)
 
     def object(self, field: Field, value: Any) -> Object:

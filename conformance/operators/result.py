@@ -14,9 +14,9 @@ from typing import Any
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.groups import by_cause, explained, simplest, timeline
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, ORDERS, Point
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, ORDERS, Point
 from kubeproof.conformance.operators.learning import OperatorCampaign
-from kubeproof.conformance.operators.ledger import REPLAYS, Entry, Status
+from kubeproof.conformance.operators.ledger import REPLAYS, Case, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import request_of
 from kubeproof.conformance.operators.plan import read_plan
@@ -137,12 +137,15 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
         yield f"{interruption} {done if ledger.entries else 'before the fault-free runs had finished'}"
     if campaign.stopped_by:
         yield f"no fault was tried, since {campaign.stopped_by}"
+    for doubt in campaign.list_doubts():
+        if doubt.id not in campaign.plan.accepted:
+            yield f"without any fault, {doubt.effect} (if that is intended: --accept {doubt.id})"
     if unconfirmed:
         reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
         yield f"{counted(unconfirmed, 'group')} of tests failed {reason}"
-    if missed := ledger.having(Status.NOT_REACHED):
+    if missed := [each for each in ledger.having(Status.NOT_REACHED) if not _is_repetition(each.case, campaign)]:
         yield f"the faults of {counted(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
-    tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point}
+    tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point and fault.kind in AT_WRITES}
     for record in campaign.samples if campaign.applicable else ():
         points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
         if untested := [point for point in points if not any(_is_alike(point, each) for each in tested)]:
@@ -150,6 +153,18 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
             advice = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
             yield f"no fault was tried at `{untested[0]}`, which {advice if is_late else 'occurs only in some runs'}"
             break
+
+
+def _is_repetition(case: Case, campaign: Campaign) -> bool:
+    """Whether a test is about a request that has had the same fault earlier in its step.
+
+    Events that arrive together start one reconcile or two, so the last of these requests need not occur in a test.
+    """
+    fault = case.faults[0] if len(case.faults) == 1 else None
+    if not (fault and fault.point and fault.kind in AT_REQUESTS):
+        return False
+    tested = (other for entry in campaign.ledger.having(*DECIDED) for other in entry.case.faults if other.kind == fault.kind)
+    return any(other.point and other.point[:3] == fault.point[:3] for other in tested)
 
 
 def _is_alike(point: Point, tested: Point) -> bool:
@@ -161,14 +176,20 @@ def _is_alike(point: Point, tested: Point) -> bool:
 def _covered(campaign: Campaign) -> str:
     cases = [each.case for each in campaign.ledger.having(*DECIDED)]
     singles = {case.faults[0] for case in cases if len(case.faults) == 1}
-    writes, steps = {each.point for each in singles if each.point}, {each.step for each in singles if not each.point}
-    places = listed(counted(len(each), noun) for each, noun in ((writes, "write"), (steps, "step")) if each)
+    by_noun = {
+        "write": {each.point for each in singles if each.kind in AT_WRITES},
+        "request": {each.point for each in singles if each.kind in AT_REQUESTS},
+        "step": {each.step for each in singles if not each.point},
+    }
+    places = listed(counted(len(each), noun) for noun, each in by_noun.items() if each)
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
     orders = counted(len({case.order for case in cases if case.faults or not singles}), "order")
     selected = sum(bool(case.faults) for case in campaign.ledger.entries)
     parts = [f"{counted(sum(bool(case.faults) for case in cases), 'test')} with faults"] if singles else []
     parts += [f"{sum(not case.faults for case in cases)} without"] if singles else []
     parts += [f"{len(campaign.applicable) - selected:,} not selected"] if selected < len(campaign.applicable) else []
+    if campaign.unsampled:
+        parts.append(f"{campaign.unsampled:,} not sampled")
     return (
         (f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault")
         + (f" and {counted(pairs, 'pair')} of faults, the closest first" if pairs else "")
@@ -204,6 +225,11 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     passes = [each.passed for each in campaign.ledger.entries.values() if each.passed]
     for note, count in sorted(Counter(note for each in passes for note in each.notes).items()):
         yield f"{note} ({counted(count, 'test')})"
+    if campaign.unsampled:
+        unsampled = counted(campaign.unsampled, "test")
+        yield f"`fail-read`, `next-step`, `touch` and batches are sampled, repetitions last: `--only .` runs {unsampled} more"
+    if missed := [each.case for each in campaign.ledger.having(Status.NOT_REACHED) if _is_repetition(each.case, campaign)]:
+        yield f"repeated requests did not occur again in {counted(len(missed), 'test')}, such as `{missed[0]}`"
     samples = campaign.samples
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
@@ -236,6 +262,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"{campaign.operator.title} listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for each in passes for id_, _ in each.accepted}
+        unused -= {doubt.id for doubt in campaign.list_doubts()}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
     if campaign.resumed:
         yield f"{counted(campaign.resumed, 'test')} passed in an interrupted run"

@@ -5,7 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, THE_OPERATOR, Fault, FaultKind, Operator, Point
+from kubeproof.conformance.operators.harness.inputs import (
+    ANY_NAME,
+    AT_REQUESTS,
+    AT_WRITES,
+    THE_OPERATOR,
+    Fault,
+    FaultKind,
+    Operator,
+    Point,
+)
 from kubeproof.conformance.operators.harness.record import USER, Record, RecordedWrite
 from kubeproof.conformance.operators.harness.replacement import CRON_JOBS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import named
@@ -28,6 +37,9 @@ SENTENCES: dict[FaultKind, str] = {
     "expire": "{title}'s watches miss {steps}, and end with 410 Gone",
     "down": "{title} is down during {steps}",
     "stale-restart": "after {steps} {title} restarts on an API server that has observed {changes} of {resource}",
+    "fail-read": "the API server responds with 500 when {title} tries to {write}",
+    "next-step": "the next step is taken just before {title} {writes}",
+    "touch": "a write of another party lands just before {title} {writes}",
 }
 
 
@@ -37,7 +49,7 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     if point := fault.point:
         verb = point.verb.removesuffix("collection")
         when = f"in step {point.step}" if point.step else "during start-up"
-        rest = f"{_target(point, kinds)} {when}"
+        rest = f"{_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {when}"
         write, writes = f"{verb} {rest}", f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
     changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
@@ -45,28 +57,41 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     if fault.resource:
         moment += f", while its watch of {fault.resource} lags"
     sentence = SENTENCES[fault.kind].format(
-        title=title, moment=moment, write=write, writes=writes, steps=steps, resource=fault.resource, changes=changes
+        title=title,
+        moment=moment,
+        write=write,
+        writes=writes,
+        steps=steps,
+        resource=fault.resource,
+        changes=changes,
     )
+    if fault.is_batch:
+        sentence += ", and the events then arrive in one batch"
     return sentence + ", with the status that followed" * fault.with_status
 
 
-def _target(point: Point, kinds: Mapping[str, str]) -> str:
+def _target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
     resource, _, subresource = point.resource.partition("/")
     kind, part = kinds.get(resource, resource), f"the {subresource} of " * bool(subresource)
     if point.name == ANY_NAME:
-        return f"{part}any {kind} (write {point.number})"
+        return f"{part}any {kind} ({noun} {point.number})"
     namespace, _, name = point.name.rpartition("/")
-    return f"{part}{named(kind, name, namespace)}" + f" (write {point.number})" * (point.number > 1)
+    return f"{part}{named(kind, name, namespace)}" + f" ({noun} {point.number})" * (point.number > 1)
 
 
 def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
     """The faults that apply to all of these tests without faults, the simplest kinds first."""
-    others = [{each for pair in _points(record.writes) for each in pair} for record in records[1:]]
-    candidates = ([each for each in pair if all(each in other for other in others)] for pair in _points(records[0].writes))
-    points = [common[0] for common in candidates if common]
+    points = [*filter(None, find_common([_list_points(record) for record in records]))]
     at_steps = [[*_at_steps(operator, each)] for each in records]
     common = [each for each in at_steps[0] if all(each in other for other in at_steps[1:])]
     return [*_at_writes(operator, points, records[0]), *common]
+
+
+def find_common(runs: Sequence[Sequence[Point]]) -> Iterator[Point | None]:
+    """Yield for each point of the first run the name by which all runs have it, or None."""
+    others = [{name for names in _name_points(run) for name in names} for run in runs[1:]]
+    for names in _name_points(runs[0]):
+        yield next((name for name in names if all(name in other for other in others)), None)
 
 
 def second_faults(operator: Operator, record: Record) -> list[Fault]:
@@ -100,10 +125,14 @@ def stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
     return own[own.index(essential[fault.changes - 1]) + 1]
 
 
-def _points(writes: Iterable[RecordedWrite]) -> Iterator[tuple[Point, Point]]:
+def _list_points(record: Record) -> list[Point]:
+    return [write.point for write in record.writes if write.point]
+
+
+def _name_points(points: Iterable[Point]) -> Iterator[tuple[Point, Point]]:
     """Each point with and without the name of its object. An operator may invent another name in each run."""
     counts = Counter[Point]()
-    for point in (each.point for each in writes if each.point):
+    for point in points:
         unnamed = point._replace(name=ANY_NAME, number=0)
         counts[unnamed] += 1
         yield point, unnamed._replace(number=counts[unnamed])
@@ -111,7 +140,7 @@ def _points(writes: Iterable[RecordedWrite]) -> Iterator[tuple[Point, Point]]:
 
 def _at_writes(operator: Operator, points: Sequence[Point], record: Record) -> Iterator[Fault]:
     positions = [position for position, write in enumerate(record.writes) if write.point]
-    pairs = zip(positions, _points(record.writes), strict=True)
+    pairs = zip(positions, _name_points(_list_points(record)), strict=True)
     position_of = {point: position for position, pair in pairs for point in pair}
     for kind in AT_WRITES:
         for point in points:

@@ -28,9 +28,15 @@ FaultKind = Literal[
     "down",
     "stale-restart",
     "freeze",
+    "fail-read",
+    "next-step",
+    "touch",
 ]
 AT_WRITES: tuple[FaultKind, ...] = ("kill-before", "kill-after", "reject", "lose-response", "lag", "pause", "outage")
-"""The faults that happen at a write of the operator. The others happen at a step."""
+"""The faults that happen at a write of the operator."""
+AT_REQUESTS: tuple[FaultKind, ...] = ("fail-read", "next-step", "touch")
+"""The faults that happen before a request of the operator is served. The others happen at a step."""
+READS = ("get", "list")
 PAUSES: tuple[FaultKind, ...] = ("pause", "freeze")
 """The faults that leave a former leader."""
 ANY_NAME = "*"
@@ -41,8 +47,8 @@ class Step(NamedTuple):
     """Something that a user or the environment does.
 
     `value` is the object, the merge patch, or for `delete` its apiVersion, kind, name and optional `propagationPolicy`.
-    `evict` and `lose-pod` need only `metadata`, with a name or with labels, of whose pods the first is meant.
-    `lose-node` names a node, or with the kind Pod a pod on it.
+    `patch` and `apply` may name a `subresource`. `evict` and `lose-pod` need only `metadata`, with a name or with labels,
+    of whose pods the first is meant. `lose-node` names a node, or with the kind Pod a pod on it.
     """
 
     verb: Verb
@@ -79,10 +85,10 @@ class Operator(NamedTuple):
 
 
 class Point(NamedTuple):
-    """A write of the operator that changes an object, named so that it is the same write in another run.
+    """A write of the operator that changes an object, or any request of it, named so that it is the same one in another run.
 
     `step` is 0 before the first step. `resource` includes a subresource. `name` includes the namespace, and ends in * where the
-    API server has generated it; ANY_NAME matches all names. `number` counts such writes within the step, from 1.
+    API server has generated it; ANY_NAME matches all names. `number` counts such writes, or requests, within the step, from 1.
     """
 
     step: int
@@ -103,6 +109,9 @@ class Fault(NamedTuple):
     `step`: the API server has seen only the first `changes` of `resource`, not counting updates of the status, and
     `with_status` also those that followed them. `freeze` pauses the idle leader before `step`. It resumes when its successor
     has come to `rest` so often, or with 0 at the end of the step, and its watch of `resource` is the last to catch up.
+
+    Those of AT_REQUESTS have the `point` of a request. `next-step` joins two steps, so its `span` is 2. The events that `hold` or
+    `lag` has held back come singly, or together if it `is_batch`.
     """
 
     kind: FaultKind
@@ -113,8 +122,11 @@ class Fault(NamedTuple):
     changes: int = 0
     with_status: bool = False
     rest: int = 0
+    is_batch: bool = False
 
     def __str__(self) -> str:
+        if self.is_batch:
+            return f"{self._replace(is_batch=False)}, in one batch"
         if self.point:
             return f"{self.kind} {self.point}"
         if self.kind == "freeze":

@@ -15,6 +15,7 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.idleness import BUSY_S, NeverIdle, until_idle
 from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.replica import Replica
+from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED
 from kubeproof.conformance.operators.harness.service import Outcome, Service
 from kubeproof.conformance.operators.harness.silence import Silence
@@ -46,7 +47,9 @@ Inject = Callable[[Replica, Call, int], Awaitable[None]]
 class LockStep:
     """Moves requests and events between the replicas and the cluster. The last of `replicas` is the one that should lead."""
 
-    def __init__(self, loop: EventLoop, cluster: Cluster, service: Service, log: Log, inject: Inject, timer_s: float) -> None:
+    def __init__(
+        self, loop: EventLoop, cluster: Cluster, service: Service, log: Log, requests: Requests, inject: Inject, timer_s: float
+    ) -> None:
         self.replicas: list[Replica] = []
         self.silence = Silence(timer_s)
         self.staleness = 0.0
@@ -54,6 +57,7 @@ class LockStep:
         self.expects_stale_restart = False
         """Whether a replica is still to start with a cache from any earlier time."""
         self._loop, self._cluster, self._service, self._log, self._inject = loop, cluster, service, log, inject
+        self._requests = requests
         self._arrival: asyncio.Future[None] | None = None
         self._is_idle = False
         """Whether the replicas were idle at the last look, and were sent nothing since."""
@@ -196,9 +200,9 @@ class LockStep:
                     self._is_idle = False
         return has_sent
 
-    async def release(self, replica: Replica) -> None:
-        """Let held watches go on. Their events come one by one, the oldest first: together they would race with the workers."""
-        for _ in range(RELEASED_MAX):
+    async def release(self, replica: Replica, *, is_batch: bool = False) -> None:
+        """Let held watches go on. Their events come one by one, the oldest first, or in a batch that races with the workers."""
+        for _ in range(0 if is_batch else RELEASED_MAX):
             waiting = [each for each in self._streams(replica) if each.backlog and replica.holds(each)]
             if not waiting or replica.is_paused:
                 break
@@ -264,9 +268,14 @@ class LockStep:
     async def serve(self, replica: Replica, call: Call) -> None:
         """Serve a request of a replica, or let the fault at its point happen."""
         request, silent_s = call.request, self.silence.unchanged_s
+        has_point = replica is self.leader and not self.silence.is_poll(request.method, request.path)
+        if has_point and (index := self._requests.add(call)) is not None:
+            await self._inject(replica, call, index)
+            if call.response.done():
+                return
         outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
         outcome.result = response = await self.result(outcome.result)
-        self.silence.requested((request.method, request.path, response.code), is_write=request.method != "GET")
+        self.silence.requested(request.method, request.path, response.code)
         if replica.held:
             self.staleness += _staleness(outcome)
         if outcome.point:

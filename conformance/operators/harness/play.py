@@ -15,14 +15,15 @@ from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
 from kubeproof.conformance.operators.harness.overlap import Frozen, overlap
 from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.record import USER, Ending, Judge, Record, State
+from kubeproof.conformance.operators.harness.record import OTHER_PARTY, USER, Ending, Judge, Record, State
 from kubeproof.conformance.operators.harness.replacement import CRON_JOBS, NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.replica import ALL, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
+from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, Service
-from kubeproof.conformance.operators.harness.steps import NotPossible, is_taken, rejection, request_for, title
+from kubeproof.conformance.operators.harness.steps import NotPossible, is_taken, list_requests, rejection, title, touch
 from kubeproof.impl.apiserver.errors import ApiError
-from kubeproof.impl.apiserver.messages import Response
+from kubeproof.impl.apiserver.messages import Request, Response
 
 LOOK_S = 0.5
 """While a test waits for its patience, it looks so often whether the operator has exited."""
@@ -39,6 +40,7 @@ SCHEDULE_S = 3
 """So long after a whole minute, a CronJob that is due every few seconds has been due in it."""
 ERRORS = {
     "reject": ApiError(500, "InternalError", "etcdserver: leader changed"),
+    "fail-read": ApiError(500, "InternalError", "etcdserver: leader changed"),
     "lose-response": ApiError(504, "Timeout", "Timeout: request did not complete within the allotted timeout"),
 }
 
@@ -60,7 +62,8 @@ class Play:
         self._loop, self._steps, self._cluster, self._test, self._judge = loop, site.operator.steps, cluster, test, judge
         self._log, self._points = Log(cluster, judge, site.operator.title), Points(test.faults)
         self._service = Service(cluster, self._points, token, lambda index: test.faults[index].kind not in NOT_APPLIED)
-        self._lock_step = LockStep(loop, cluster, self._service, self._log, self._inject, test.timer_s)
+        self._requests = Requests(cluster, self._points, self._steps)
+        self._lock_step = LockStep(loop, cluster, self._service, self._log, self._requests, self._inject, test.timer_s)
         self._lock_step.expects_stale_restart = any(each.kind == "stale-restart" for each in test.faults)
         self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
         self._states: list[State | None] = []
@@ -72,8 +75,9 @@ class Play:
         self._heartbeat: asyncio.TimerHandle | None = None
         self._is_down = False
         """Whether the operator must not be started again yet."""
-        self._lagging: list[Replica] = []
-        """Replicas whose watches go on once everything else has come to rest."""
+        self._lagging: list[tuple[Replica, Fault]] = []
+        """Replicas whose watches go on once everything else has come to rest, each with the fault that holds them."""
+        self._without_effect: list[int] = []
 
     async def run(self) -> None:
         """Play the test, and end all its processes."""
@@ -123,6 +127,8 @@ class Play:
             violated_rules=self._cluster.rules.violated,
             title=self._log.title,
             rests=tuple(self._log.rests),
+            requests=tuple(self._requests.recorded),
+            steps_without_effect=tuple(self._without_effect),
         )
 
     # ---- steps
@@ -130,8 +136,7 @@ class Play:
     async def _play(self) -> None:
         if NODE_LIFECYCLE in self._cluster.replacement.names:
             self._send_heartbeats()
-        await self._deployment.start()
-        await self._conclude()
+        await self._start()
         self._deployment.webhooks.look()
         self._deployment.startup |= self._lock_step.leader.milestones
         while self._cluster.step < len(self._steps):
@@ -143,6 +148,19 @@ class Play:
                 await self._take_or_end()
             else:
                 await self._take_unobserved(index)
+            await self._conclude()
+
+    async def _start(self) -> None:
+        """Start the operator. It may exit if a read fails meanwhile, as many do: its pod would restart."""
+        await self._deployment.start()
+        try:
+            await self._conclude()
+        except Ended:
+            faults = zip(self._test.faults, self._points.reached, strict=True)
+            has_read_failed = any(fault.kind == "fail-read" and position is not None for fault, position in faults)
+            if not has_read_failed or self._lock_step.leader.process.exit_code is None:
+                raise
+            self._deployment.kill(self._lock_step.leader)
             await self._conclude()
 
     def _send_heartbeats(self) -> None:
@@ -160,17 +178,24 @@ class Play:
         step = self._steps[self._cluster.step - 1]
         self._log.note("step", title(step))
         try:
-            request = request_for(step, self._cluster)
+            requests = list_requests(step, self._cluster)
         except NotPossible as problem:
             return str(problem)
-        if request is None:
-            self._lock_step.disturb()
-            return ""
-        response = await self._lock_step.result(self._cluster.begin(request, Origin(USER, step.verb))[1])
+        revision = self._cluster.revision
         self._lock_step.disturb()
-        if response.code >= 300:
-            self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
-        return "" if is_taken(step, response) else rejection(response)
+        for request in requests:
+            response = await self._send(request, Origin(USER, step.verb))
+            if response.code >= 300:
+                self._log.note("error", f"{title(step)}: {response.code} {rejection(response)}")
+                return "" if is_taken(step, response) else rejection(response)
+        if requests and self._cluster.revision == revision:
+            self._without_effect.append(self._cluster.step)
+        return ""
+
+    async def _send(self, request: Request, origin: Origin) -> Response:
+        response = await self._lock_step.result(self._cluster.begin(request, origin)[1])
+        self._lock_step.disturb()
+        return response
 
     async def _take_or_end(self) -> None:
         """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""
@@ -185,8 +210,8 @@ class Play:
 
     async def _conclude(self) -> None:
         """Wait for the end of a step, with all that follows it, and record the state."""
-        step = self._cluster.step
         await self._converge()
+        step = self._cluster.step  # `next-step` has advanced it.
         while self._frozen:
             await self._thaw(self._frozen[0])
             await self._converge()
@@ -229,7 +254,8 @@ class Play:
                 await asyncio.sleep(self._outage_until - self._cluster.wall.read())
                 self._outage_until = None
             elif self._lagging:
-                await lock_step.release(self._lagging.pop())
+                replica, fault = self._lagging.pop()
+                await lock_step.release(replica, is_batch=fault.is_batch)
             else:
                 lock_step.staleness = 0
                 return
@@ -250,11 +276,13 @@ class Play:
 
     async def _converge(self) -> None:
         """Go on until the state is the expected one, or has not changed for as long as the test has patience. Raises Ended."""
-        step, judged, is_expected = self._cluster.step, -1, None
+        judged, is_expected = None, None
         while True:
             await self._rest()
-            if self._judge and judged != len(self._cluster.writes):
-                judged, is_expected = len(self._cluster.writes), self._judge.expects(step, self._cluster.state())
+            step = self._cluster.step
+            if self._judge and judged != (step, len(self._cluster.writes)):
+                judged = step, len(self._cluster.writes)
+                is_expected = self._judge.expects(step, self._cluster.state())
             watches = self._lock_step.leader.milestones - {CONNECTED, LEADS, SERVES_WEBHOOKS}
             patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
             if self._cluster.has_unnoticed_loss():
@@ -292,12 +320,16 @@ class Play:
         return fault
 
     async def _inject(self, replica: Replica, call: Call, index: int) -> None:
-        """Let a fault at a write happen. The write has been applied or not, as the fault demands."""
+        """Let a fault at a request happen. One at a write finds that applied or not, as it demands."""
         fault = self._reach(index)
         kind = fault.kind
-        if kind == "lag":
+        if kind in ("next-step", "touch"):
+            await (self._take_early() if kind == "next-step" else self._touch(call))
+            self._lock_step.deliver()
+            await self._lock_step.idle()
+        elif kind == "lag":
             replica.held.add(ALL)
-            self._lagging.append(replica)
+            self._lagging.append((replica, fault))
         elif kind == "pause":
             self._late.append(LateWrite(self._cluster.step, replica, call))
             self._pause(replica)
@@ -319,6 +351,22 @@ class Play:
                 await self._lock_step.idle()
         else:
             self._deployment.kill(replica)
+
+    async def _take_early(self) -> None:
+        """Take the next step within the present one. If it needs the outcome of that, the user takes it again in its turn."""
+        step = self._cluster.step
+        if self._is_deleting(sum(write.step < step for write in self._cluster.writes)):
+            return
+        await asyncio.sleep(max(0, self._cluster.rest_of_rollout_second()))
+        self._begin_step()
+        if await self._take():
+            self._cluster.begin_step(step)
+        else:
+            self._states.append(None)
+
+    async def _touch(self, call: Call) -> None:
+        if value := self._requests.find_touched(call):
+            await self._send(touch(value, self._cluster), Origin(OTHER_PARTY, "patch"))
 
     def _pause(self, replica: Replica) -> None:
         replica.pause()
@@ -373,7 +421,7 @@ class Play:
         self._is_down = False
         if fault.kind == "expire":
             await self._expire(replica)
-        await self._lock_step.release(replica)
+        await self._lock_step.release(replica, is_batch=fault.is_batch)
         if is_left:
             await self._catch_up(is_first=self._cluster.step == fault.step)
             await self._take_or_end()
@@ -420,7 +468,7 @@ class Play:
         replica.stale, self._service.has_listed_stale = {fault.resource: self._cluster.versions[position] - 1}, False
         replica.observed = position
         self._cluster.rules.note_unacknowledged()
-        self._lagging.append(replica)
+        self._lagging.append((replica, fault))
         await self._rest()
         replica.stale = {}
         self._lock_step.expects_stale_restart = index < len(self._test.faults) - 1

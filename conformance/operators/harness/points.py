@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Point
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_WRITES, Fault, FaultKind, Point
 from kubeproof.conformance.operators.harness.server import key_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.impl.apiserver.strategy import Object
 
 PREFIX_MAX, SUFFIX = 58, 5
 """The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
@@ -18,38 +19,64 @@ TEMPLATE_HASHES = ("pod-template-hash", "controller-revision-hash", "controller.
 """The labels with the hash in the name of a ReplicaSet or a ControllerRevision. It differs between releases."""
 
 
+class Numbers:
+    """Counts what has happened at points, by the names of their objects and regardless of them."""
+
+    def __init__(self) -> None:
+        self._counts = Counter[Point]()
+
+    def assign(self, point: Point) -> Point:
+        """Return a point that is about to be reached, with its number."""
+        return point._replace(number=self._counts[point._replace(number=0)] + 1)
+
+    def list_names(self, point: Point) -> tuple[Point, Point]:
+        """Return a point that is about to be reached, with and without the name of its object."""
+        return point, self.assign(point._replace(name=ANY_NAME))
+
+    def count(self, point: Point) -> None:
+        """Note that a point has been reached."""
+        self._counts.update(point._replace(name=name, number=0) for name in {point.name, ANY_NAME})
+
+
 class Points:
-    """Counts the writes that have happened, by their names and regardless of them."""
+    """Counts the writes that have happened, and knows which faults have."""
 
     def __init__(self, faults: Sequence[Fault]) -> None:
         self._faults = faults
-        self._counts = Counter[Point]()
+        self._numbers = Numbers()
         self.reached: list[int | None] = [None] * len(faults)
         """For each fault the number of writes before it."""
         self.kinds: dict[str, str] = {}
-        """The kind of each resource that the operator has tried to write."""
+        """The kind of each resource that the operator has read or tried to write."""
 
     def next(self, step: int, verb: str, subresource: str, write: Write) -> Point:
         """The point of a write that is about to happen."""
-        key, metadata = key_of(write), write.value["metadata"]
-        prefix = metadata.get("generateName", "")[:PREFIX_MAX]
-        self.kinds[key.resource] = write.value.get("kind", key.resource)
-        is_generated = prefix and key.name[:-SUFFIX] == prefix
-        name = f"{prefix}*" if is_generated else key.name
-        for label in TEMPLATE_HASHES:
-            if template := (metadata.get("labels") or {}).get(label):
-                name = name.replace(f"-{template}", "-*")
-        name = "/".join(filter(None, (key.namespace, TIME.sub("*", name))))
-        return self._numbered(Point(step, verb, "/".join(filter(None, (key.resource, subresource))), name, 0))
+        resource = key_of(write).resource
+        self.kinds[resource] = write.value.get("kind", resource)
+        name = name_of(write.value["metadata"])
+        return self._numbers.assign(Point(step, verb, "/".join(filter(None, (resource, subresource))), name, 0))
 
     def fault_at(self, point: Point) -> int | None:
-        """The index of the first fault at a point that has not happened yet."""
-        names = point, self._numbered(point._replace(name=ANY_NAME, number=0))
-        return next((i for i, each in enumerate(self._faults) if self.reached[i] is None and each.point in names), None)
+        """The index of the first fault at a write that has not happened yet."""
+        return self.find(AT_WRITES, self._numbers.list_names(point))
+
+    def find(self, kinds: Container[FaultKind], names: Container[Point | None]) -> int | None:
+        """Return the index of the first fault that has one of these kinds and points, and has not happened yet."""
+        due = (index for index, fault in enumerate(self._faults) if fault.kind in kinds and fault.point in names)
+        return next((index for index in due if self.reached[index] is None), None)
 
     def count(self, point: Point) -> None:
         """Note that a write has happened."""
-        self._counts.update(point._replace(name=name, number=0) for name in {point.name, ANY_NAME})
+        self._numbers.count(point)
 
-    def _numbered(self, point: Point) -> Point:
-        return point._replace(number=self._counts[point] + 1)
+
+def name_of(metadata: Object) -> str:
+    """Return the namespace and the name of an object, with * for what differs between runs."""
+    name = metadata.get("name") or ""
+    prefix = metadata.get("generateName", "")[:PREFIX_MAX]
+    if prefix and name[:-SUFFIX] == prefix:
+        name = f"{prefix}*"
+    for label in TEMPLATE_HASHES:
+        if template := (metadata.get("labels") or {}).get(label):
+            name = name.replace(f"-{template}", "-*")
+    return "/".join(filter(None, (metadata.get("namespace"), TIME.sub("*", name))))

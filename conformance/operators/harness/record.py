@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple, Protocol
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
 from kubeproof.impl.apiserver.strategy import Object
 
-OPERATOR, USER = "operator", "user"
+OPERATOR, USER, OTHER_PARTY = "operator", "user", "another party"
 """Actors. The others are built-in components, named by their user agents."""
 WORKLOADS = "deployments.apps", "statefulsets.apps", "daemonsets.apps"
 
@@ -57,6 +57,15 @@ class RecordedWrite(NamedTuple):
         if not self.new or self.key.resource not in WORKLOADS:
             return False
         return not self.old or self.old["spec"].get("template") != self.new["spec"].get("template")
+
+
+class RecordedRequest(NamedTuple):
+    """A request of the leader. It `has_target` if the object that it names exists, and `can_touch` if `touch` finds an object."""
+
+    point: Point
+    has_target: bool = False
+    can_touch: bool = False
+    is_in_webhook: bool = False
 
 
 class Entry(NamedTuple):
@@ -135,7 +144,7 @@ class Record(NamedTuple):
     processor_s: float = 0.0
     """The processor time of the harness and the operator together."""
     kinds: Mapping[str, str] = {}
-    """The kind of each resource that the operator has tried to write."""
+    """The kind of each resource that the operator has read or tried to write."""
     checked_rules: frozenset[str] = frozenset()
     """The rules of Kubernetes that a write could have violated."""
     unchecked_rules: Mapping[str, str] = {}
@@ -145,6 +154,10 @@ class Record(NamedTuple):
     """What sentences call the tested command."""
     rests: tuple[tuple[int, int], ...] = ()
     """The step and the number of writes at each moment at which nothing but a timer could go on."""
+    requests: tuple[RecordedRequest, ...] = ()
+    """Polls are omitted."""
+    steps_without_effect: tuple[int, ...] = ()
+    """Those that the API server has accepted without a change."""
 
 
 class Judge(Protocol):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable
 
 BRIEF_S = 0.25
 """Short timers have fired by then: client-go looks at its informers every 0.1 s, and its default rate limit is 5 a second."""
@@ -26,7 +25,7 @@ class Silence:
         self.silent_s = 0.0
         """Since the last change, or the last request that was no poll."""
         self._needed_s = BRIEF_S
-        self._repeats = Counter[Hashable]()
+        self._repeats = Counter[tuple[str, str, int]]()
 
     @property
     def missing_s(self) -> float:
@@ -42,13 +41,17 @@ class Silence:
         if self.missing_s <= 0:
             self._needed_s = BRIEF_S
 
-    def requested(self, request: Hashable, *, is_write: bool) -> None:
-        """Note a request of the operator."""
+    def is_poll(self, method: str, path: str) -> bool:
+        """Whether a timer repeats a request, although nothing has changed since it was last made."""
+        return self.unchanged_s >= BRIEF_S and any(request[:2] == (method, path) for request in self._repeats)
+
+    def requested(self, method: str, path: str, code: int) -> None:
+        """Note a request of the operator, with the code of its response."""
         self.burst += 1
-        self._repeats[request] += 1
-        if self._repeats[request] <= REPEATS_MAX:
+        self._repeats[method, path, code] += 1
+        if self._repeats[method, path, code] <= REPEATS_MAX:
             self.silent_s = 0
-        if is_write:
+        if method != "GET":
             self._needed_s = BRIEF_S
 
     def changed(self) -> None:
@@ -57,6 +60,6 @@ class Silence:
         self._repeats.clear()
 
     def failed(self) -> None:
-        """Note that a write of the operator has got an injected error."""
+        """Note that a request of the operator has got an injected error."""
         self.changed()
         self._needed_s = RETRY_S

@@ -16,6 +16,7 @@ from kubeproof.impl.client.requests import NODES, PODS, create, delete, merge
 
 NODE_LOSS_S = 90
 """Until then the pods of a deleted node are gone: the pod garbage collector looks every 20 s, and waits for 40 s."""
+STRICT = {"fieldManager": QUERY["fieldManager"], "fieldValidation": "Strict"}
 
 
 class NotPossible(Exception):
@@ -30,29 +31,39 @@ def title(step: Step) -> str:
     return " ".join(filter(None, (step.verb, kind, metadata.get("name") or labels)))
 
 
-def request_for(step: Step, cluster: Cluster) -> Request | None:
-    """The request that takes a step, if it needs one. The machine of a lost node stops here. Raises NotPossible."""
+def list_requests(step: Step, cluster: Cluster) -> list[Request]:
+    """Return the requests that take a step. The machine of a lost node stops here. Raises NotPossible."""
     if step.verb == "lose-pod":
         metadata = _pod(step.value, cluster)["metadata"]
-        return delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)
+        return [delete(PODS.path(metadata["namespace"], metadata["name"]), metadata["uid"], gracePeriodSeconds=0)]
     if step.verb == "evict":
-        return _evict(_pod(step.value, cluster))
+        return [_evict(_pod(step.value, cluster))]
     if step.verb == "lose-node":
         return _lose_node(step.value, cluster)
     path = path_of(step.value, cluster.read)
     if path is None:
         raise NotPossible(f"the cluster has no kind {step.value['kind']} in {step.value['apiVersion']}")
-    strict = {"fieldManager": QUERY["fieldManager"], "fieldValidation": "Strict"}
     match step.verb:
         case "create":
-            return create(path.rpartition("/")[0], step.value)._replace(query=strict)
-        case "patch":
-            return merge(path, step.value)._replace(query=strict)
-        case "apply":
-            return Request("PATCH", path, QUERY, HEADERS, json.dumps(step.value).encode())
+            return [create(path.rpartition("/")[0], step.value)._replace(query=STRICT)]
+        case "patch" | "apply":
+            return [_patch(step, path, subresource) for subresource in _list_subresources(step, path, cluster)]
         case "delete":
             # kubectl deletes in the background, also Jobs.
-            return Request("DELETE", path, {"propagationPolicy": step.value.get("propagationPolicy", "Background")})
+            return [Request("DELETE", path, {"propagationPolicy": step.value.get("propagationPolicy", "Background")})]
+
+
+def touch(value: Object, cluster: Cluster) -> Request:
+    """Return the write of another party that gives an object a new resourceVersion.
+
+    It only adds a field manager. An annotation might be copied into a pod template, and rightly lead to another state.
+    """
+    fields: Object = {"f:metadata": {"f:annotations": {"f:kubeproof.io/touched": {}}}}
+    entry = {"manager": "another-party", "operation": "Apply", "apiVersion": value["apiVersion"], "fieldsType": "FieldsV1"}
+    managers = [*(value["metadata"].get("managedFields") or ()), entry | {"fieldsV1": fields}]
+    path = path_of(value, cluster.read)
+    assert path
+    return merge(path, {"metadata": {"managedFields": managers}})
 
 
 def is_taken(step: Step, response: Response) -> bool:
@@ -63,6 +74,33 @@ def is_taken(step: Step, response: Response) -> bool:
 def rejection(response: Response) -> str:
     """Why a step was rejected. The API server quotes the whole patched object before what is wrong with it, which is left out."""
     return re.sub(r'^.*? is invalid: patch: Invalid value: "(?:[^"\\]|\\.)*": ', "", message_of(response))
+
+
+def _list_subresources(step: Step, path: str, cluster: Cluster) -> list[str]:
+    """Return what a step writes: "" is the object itself, which ignores a status that has a subresource. Raises NotPossible."""
+    named = step.value.get("subresource")
+    if not (named or step.value.get("status")):
+        return [""]
+    version = step.value["apiVersion"]
+    discovered = cluster.read(Request("GET", f"/apis/{version}" if "/" in version else f"/api/{version}", {}, HEADERS)).body
+    prefix = f"{path.split('/')[-2]}/"
+    served = [each["name"].removeprefix(prefix) for each in discovered["resources"] if each["name"].startswith(prefix)]
+    if not named:
+        return ["", "status"] if "status" in served else [""]
+    if named not in served:
+        raise NotPossible(f"{step.value['kind']} has no subresource {named}; it has {', '.join(served) or 'none'}")
+    return [named]
+
+
+def _patch(step: Step, path: str, subresource: str) -> Request:
+    value = {key: each for key, each in step.value.items() if key != "subresource"}
+    if subresource:
+        path += f"/{subresource}"
+    if subresource == "scale":
+        value |= {"apiVersion": "autoscaling/v1", "kind": "Scale"}
+    if step.verb == "patch":
+        return merge(path, value)._replace(query=STRICT)
+    return Request("PATCH", path, QUERY, HEADERS, json.dumps(value).encode())
 
 
 def _pod(selection: Object, cluster: Cluster) -> Object:
@@ -89,7 +127,7 @@ def _evict(pod: Object) -> Request:
     return create(f"{PODS.path(namespace, name)}/eviction", eviction)
 
 
-def _lose_node(selection: Object, cluster: Cluster) -> Request | None:
+def _lose_node(selection: Object, cluster: Cluster) -> list[Request]:
     is_pod = selection.get("kind") == "Pod"
     name = _pod(selection, cluster)["spec"].get("nodeName", "") if is_pod else selection["metadata"]["name"]
     node = cluster.objects.get(Key("nodes", "", name))
@@ -100,5 +138,5 @@ def _lose_node(selection: Object, cluster: Cluster) -> Request | None:
         machine.is_cut_off |= machine.name == name
     cluster.stay_awake(NODE_LOSS_S)
     if cluster.replacement.names & {NODE_LIFECYCLE, TAINT_EVICTION}:
-        return None  # The Node stays, since without it these controllers would have nothing to do.
-    return delete(NODES.path("", name), node["metadata"]["uid"])
+        return []  # The Node stays, since without it these controllers would have nothing to do.
+    return [delete(NODES.path("", name), node["metadata"]["uid"])]

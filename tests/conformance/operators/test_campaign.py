@@ -18,7 +18,17 @@ import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.operators import campaign, groups, ledger
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
-from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Ending, Entry, Judge, Key, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.record import (
+    OPERATOR,
+    Denied,
+    Ending,
+    Entry,
+    Judge,
+    Key,
+    Record,
+    RecordedRequest,
+    RecordedWrite,
+)
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.oracles import Finding
 from kubeproof.conformance.run.limits import LimitReached
@@ -47,6 +57,9 @@ class Run(NamedTuple):
     """The value of a ConfigMap `a` that exists before the step."""
     written: str = "abc"
     """The other ConfigMaps are in the state without a write."""
+    reads: int = 0
+    """How often the operator reads a Secret."""
+    steps_without_effect: tuple[int, ...] = ()
 
 
 Script = Callable[[str, int, OperatorTest], Run | None]
@@ -87,7 +100,9 @@ class Scripted:
         states = (before, state) if ending.reason in ("completed", "unexpected-state") else (before,)
         timeline = (Entry(1, 0, "step", "create"), *[Entry(1, 1, "fault", name)][: len(test.faults)], Entry(1, 1, "log", run.log))
         reached = (1 if run.is_reached else None,) * len(test.faults)
-        return Record(test, ending, states, (*writes,), timeline, reached, run.denied, longest_silence_s=run.silence_s)
+        requests = tuple(RecordedRequest(Point(1, "get", "secrets", "default/a", number + 1)) for number in range(run.reads))
+        record = Record(test, ending, states, (*writes,), timeline, reached, run.denied, longest_silence_s=run.silence_s)
+        return record._replace(requests=requests, steps_without_effect=run.steps_without_effect)
 
 
 @pytest.fixture
@@ -210,6 +225,40 @@ def test_a_fault_that_never_happens_is_no_pass(scripted: Any, misses: int, verdi
     scripted(lambda name, count, _: Run(is_reached=name != KILL or count >= misses))
     found = result()
     assert (found.verdict, found.not_reached, found.tests) == (verdict, [KILL] * (misses == 3), TESTS - (misses == 3))
+
+
+def test_races_at_most_double_the_tests_unless_they_are_selected(scripted: Any) -> None:
+    scripted(lambda *_: Run(reads=30))
+    found = result()
+    assert (found.verdict, found.tests, found.coverage["fail-read"]) == ("holds", 2 * TESTS - 2, TESTS - 2)
+    assert "8 not sampled" in found.message
+    assert any("`--only .` runs 8 tests more" in note for note in found.notes)
+    assert result(only=".").coverage["fail-read"] == 30
+
+
+@pytest.mark.parametrize(("reads", "verdict"), [(2, "holds"), (1, "unknown")])
+def test_only_a_repetition_of_a_request_may_fail_to_occur(scripted: Any, reads: int, verdict: str) -> None:
+    last = f"fail-read 1 get secrets default/a #{reads}"
+    scripted(lambda name, *_: Run(reads=reads, is_reached=name != last))
+    found = result()
+    assert (found.verdict, found.not_reached) == (verdict, [last])
+
+
+def test_a_step_without_effect_is_bad_input(scripted: Any) -> None:
+    scripted(lambda *_: Run(steps_without_effect=(1,)))
+    with pytest.raises(InvalidInput, match=r"plan.yaml:3: step 1 has no effect"):
+        result()
+
+
+def test_a_doubt_is_unknown_until_the_plan_accepts_it(scripted: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    doubt = Finding.of("never_ready", ["Shop a"], "Shop a never becomes Ready")
+    monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: [doubt])
+    scripted(lambda *_: None)
+    found = result()
+    assert (found.verdict, found.tests) == ("unknown", TESTS)
+    assert found.message == f"without any fault, Shop a never becomes Ready (if that is intended: --accept {doubt.id})"
+    command("operator", "plan.yaml", "--accept", doubt.id)
+    assert not any(doubt.id in note for note in result().require().notes)
 
 
 def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:

@@ -9,6 +9,7 @@ Its arguments switch on features and planted bugs:
     webhook=N        serves a webhook that reads from the cluster, and labels each Widget
     tick             has a thread that wakes every 5 ms
     compute          computes for a while before each write
+    dawdles          waits for 50 ms before each pass
     first-only       bug: takes the first ConfigMap as proof of all
     counts           bug: counts ConfigMaps in its cache, and has their names generated
     invents          as counts, but invents the names itself
@@ -18,6 +19,10 @@ Its arguments switch on features and planted bugs:
     repairs          updates a ConfigMap that exists already, which needs a further verb
     restless[=S]     bug: counts its passes in the Widget, each after S seconds
     heartbeat        writes the time into the Widget, again and again
+    careful          reads each Widget, gives it the ConfigMap NAME-key with a random value, and reports its size in the status
+    guesses          with careful, bug: takes a failed read of that ConfigMap for its absence
+    rereads          with careful, bug: reports the size that it reads after its work
+    drops            with careful, bug: ignores a conflict, and never comes back to a size
 """
 
 import base64
@@ -42,6 +47,7 @@ with open(os.environ["KUBECONFIG"]) as file:
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.load_verify_locations(cadata=base64.b64decode(CONFIG["certificate-authority-data"]).decode())
 caches, gone, changed, local = {}, [], threading.Event(), threading.local()
+done = {}
 
 
 def send(method, path, body=None):
@@ -114,9 +120,37 @@ def reconcile(widget):
         call("PATCH", f"{WIDGETS}/{name}", {"status": {"seen": time.strftime("%Y-%m-%dT%H:%M:%SZ")}})
 
 
+def keep_key(name):
+    try:
+        code = call("GET", f"{MAPS}/{name}")[0]
+    except ConnectionError:
+        if "guesses" not in OPTIONS:
+            raise
+        code = 404
+    value = {"metadata": {"name": name}, "data": {"key": os.urandom(8).hex()}}
+    if code == 404 and call("POST", MAPS, value)[0] == 409:
+        call("PUT", f"{MAPS}/{name}", value)
+
+
+def reconcile_carefully(name):
+    widget = call("GET", f"{WIDGETS}/{name}")[1]
+    if widget["spec"]["size"] in (widget.get("status", {}).get("size"), done.get(name)):
+        return
+    keep_key(f"{name}-key")
+    reconcile(widget)
+    if "rereads" in OPTIONS:
+        widget = call("GET", f"{WIDGETS}/{name}")[1]
+    call("PUT", f"{WIDGETS}/{name}", widget | {"status": {"size": widget["spec"]["size"]}})
+    if "drops" in OPTIONS:
+        done[name] = widget["spec"]["size"]
+
+
 def work():
     for widget in [*caches[WIDGETS].values()]:
-        reconcile(widget)
+        if "careful" in OPTIONS:
+            reconcile_carefully(widget["metadata"]["name"])
+        else:
+            reconcile(widget)
     while gone and "edges" in OPTIONS:
         for _, child in children(gone.pop()):
             call("DELETE", f"{MAPS}/{child}")
@@ -178,6 +212,8 @@ def main():
     start(inform, MAPS)
     while True:
         changed.wait(0.1 if "heartbeat" in OPTIONS else None)
+        if "dawdles" in OPTIONS:
+            time.sleep(0.05)
         changed.clear()
         try:
             if len(caches) == 2:

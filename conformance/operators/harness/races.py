@@ -1,0 +1,76 @@
+"""The faults that race with a reconcile: a read fails, the user or another party acts within it, or events come in one batch.
+
+An operator may make thousands of requests, so these faults have a priority, by which a campaign samples them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.operators.harness.faults import find_common
+from kubeproof.conformance.operators.harness.inputs import READS, Fault, FaultKind, Operator
+from kubeproof.conformance.operators.harness.record import Record, RecordedRequest
+from kubeproof.conformance.operators.harness.requests import CHANGING
+
+
+class Race(NamedTuple):
+    """A fault. Those with an equal `context` probably hit the same code. One that `is_minor` seldom differs from all others."""
+
+    fault: Fault
+    context: Hashable
+    is_minor: bool = False
+
+
+def list_races(operator: Operator, records: Sequence[Record], singles: Sequence[Fault]) -> list[Fault]:
+    """Return the races that apply to all of these tests without faults. `singles` are their other faults.
+
+    Each context comes once for each step before any comes again in one.
+    """
+    in_step = Counter[Hashable]()
+    in_plan = Counter[Hashable]()
+    priorities: dict[Fault, tuple[int, bool, int]] = {}
+    for fault, context, is_minor in (*_at_requests(operator, records), *_in_batches(records[0], singles)):
+        in_step[fault.kind, context, fault.step] += 1
+        in_plan[fault.kind, context] += 1
+        priorities[fault] = in_step[fault.kind, context, fault.step] + is_minor, is_minor, in_plan[fault.kind, context]
+    return sorted(priorities, key=priorities.__getitem__)
+
+
+def _at_requests(operator: Operator, records: Sequence[Record]) -> Iterator[Race]:
+    requests = records[0].requests
+    points = find_common([[request.point for request in record.requests] for record in records])
+    sorts = [None, *((*request.point[1:4], request.has_target) for request in requests), None]
+    for position, (request, point) in enumerate(zip(requests, points, strict=True)):
+        if point is None:
+            continue
+        context = tuple(sorts[position : position + 3])  # The request, between its neighbours.
+        for kind in _list_kinds(operator, request):
+            fault = Fault(kind, point.step, point, span=2 if kind == "next-step" else 1)
+            # A write of another party mostly matters as a conflict, which a touch before the next write causes, too.
+            yield Race(fault, context, is_minor=kind == "touch" and not (request.has_target and point.verb in CHANGING))
+
+
+def _list_kinds(operator: Operator, request: RecordedRequest) -> Iterator[FaultKind]:
+    step = request.point.step
+    if request.point.verb in READS:
+        yield "fail-read"
+    if request.is_in_webhook:
+        return
+    # Whether a budget allows an eviction depends on its moment, so an early one is another step.
+    if 0 < step < len(operator.steps) and operator.steps[step].verb != "evict":
+        yield "next-step"
+    if request.can_touch:
+        yield "touch"
+
+
+def _in_batches(record: Record, singles: Sequence[Fault]) -> Iterator[Race]:
+    """Yield the faults that hold back several events, with these in one batch."""
+    watched = [write for write in record.writes if (write.step, write.key.resource) in record.observed]
+    for fault in singles:
+        during = [write for write in watched if fault.step <= write.step < fault.step + fault.span]
+        if fault.kind == "hold" and sum(write.key.resource == fault.resource for write in during) > 1:
+            yield Race(fault._replace(is_batch=True), (fault.resource, fault.span))
+        elif fault.kind == "lag" and fault.point and len(during) > 1:
+            yield Race(fault._replace(is_batch=True), fault.point[1:4], is_minor=True)

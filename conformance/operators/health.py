@@ -1,0 +1,126 @@
+"""Whether the runs without a fault show that the operator works. One that never gets far withstands every fault."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.operators.harness.record import USER, Key, Record
+from kubeproof.conformance.operators.harness.server import only_updates_times
+from kubeproof.conformance.operators.observation import Observer, subject_of
+from kubeproof.conformance.operators.oracles import Finding
+from kubeproof.conformance.operators.plan import Plan
+from kubeproof.conformance.operators.reference import Reference
+from kubeproof.conformance.run.verdict import shortened
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Object
+
+NEVER_READY, NEVER_CONNECTS = "never_ready", "never_connects"
+BUILT_IN_GROUPS = frozenset(kind.group for kind in KINDS)
+READY_COLUMN = re.compile(r"""conditions\[\?\(@\.type *== *["']Ready["']\)\]""")
+CONNECTION_FAILURE = re.compile(
+    r"connection (refused|timed out)|no route to host|(network|host) is unreachable|dial (tcp|udp)\b.*(timeout|lookup)"
+    r"|no such host|name or service not known|nodename nor servname|failure in name resolution|failed to lookup address"
+    r"|connect call failed|cannot connect to host|ConnectException|UnknownHostException|ConnectionRefused"
+    r"|\b(ECONNREFUSED|ENETUNREACH|EHOSTUNREACH|ENOTFOUND|EAI_AGAIN)\b",
+    re.IGNORECASE,
+)
+"""How the C library and the runtimes of Go, Python, Java, Rust and Node.js word it."""
+FAILURES_MIN = 3
+
+
+def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> list[Finding]:
+    """Return the signs that the operator does not work, as far as all complete runs have them. A plan can accept each."""
+    runs = [
+        {doubt.id: doubt for doubt in (*_find_unready(plan, reference, record), *_find_failed_connection(record))}
+        for record in samples
+        if record.ending.reason == "completed"
+    ]
+    if not runs:
+        return []
+    return [doubt for id_, doubt in runs[0].items() if all(id_ in run for run in runs)]
+
+
+def _find_unready(plan: Plan, reference: Reference, record: Record) -> Iterator[Finding]:
+    """Yield the custom objects that should have the condition Ready, and have it after no step."""
+    observer = Observer(reference.random_names, reference.literal)
+    for write in record.writes:
+        observer.follow(write)
+    # Without a condition, only its definition tells that an object should get one. Another controller may be in charge of it.
+    announced = _list_kinds_with_ready_column(plan)
+    watched = {resource for _, resource in record.observed}
+    of_user = [write for write in record.writes if write.actor == USER and write.key.resource in watched]
+    awaited = {write.key for write in of_user if subject_of(write)["kind"] in announced}
+    problems: dict[str, str] = {}
+    ready = set()
+    for key, value in _list_custom_objects(record):
+        name = observer.normaliser.name(value)
+        condition = _find_ready(value)
+        if condition and condition.get("status") in ("True", True):
+            ready.add(name)
+        elif condition:
+            words = (condition.get(field) for field in ("status", "reason", "message"))
+            problems[name] = "it is " + shortened(": ".join(str(word) for word in words if word is not None))
+        elif key in awaited:
+            problems.setdefault(name, "it has no such condition, although its definition has a column for it")
+    for name in sorted(problems.keys() - ready):
+        yield Finding.of(NEVER_READY, [name], f"{name} never becomes Ready: {problems[name]}")
+
+
+def _find_failed_connection(record: Record) -> Iterator[Finding]:
+    """Yield a connection that still fails at the end of a step. Before that, a pod may just not have started."""
+    last_change = {
+        write.step: position for position, write in enumerate(record.writes, 1) if not only_updates_times(write.old, write.new)
+    }
+    failures = [entry for entry in record.timeline if entry.kind == "log" and CONNECTION_FAILURE.search(entry.text)]
+    # One failure may have several lines, as in a traceback, so only equal lines count together.
+    counts = Counter(_drop_numbers(entry.text) for entry in failures)
+    for entry in failures:
+        if entry.position >= last_change.get(entry.step, 0) and counts[_drop_numbers(entry.text)] >= FAILURES_MIN:
+            yield Finding.of(NEVER_CONNECTS, ["connection"], f"a connection fails again and again: {_quote(entry.text)}")
+            return
+    for key, value in _list_custom_objects(record):
+        if CONNECTION_FAILURE.search(status := json.dumps(value.get("status"))):
+            yield Finding.of(NEVER_CONNECTS, ["connection"], f"the status of {key} reports a failed connection: {_quote(status)}")
+            return
+
+
+def _list_custom_objects(record: Record) -> Iterator[tuple[Key, Object]]:
+    """Yield those of each converged state."""
+    for state in filter(None, record.states):
+        for key, value in state.items():
+            if value and value["apiVersion"].rpartition("/")[0] not in BUILT_IN_GROUPS:
+                yield key, value
+
+
+def _list_kinds_with_ready_column(plan: Plan) -> set[str]:
+    values = [*(manifest.value for manifest in plan.setup), *(step.value for step in plan.steps if step.verb == "create")]
+    return {
+        value["spec"]["names"]["kind"]
+        for value in values
+        if value["kind"] == "CustomResourceDefinition"
+        for version in value["spec"]["versions"]
+        for column in version.get("additionalPrinterColumns") or ()
+        if READY_COLUMN.search(column["jsonPath"])
+    }
+
+
+def _find_ready(value: Object) -> Object | None:
+    match value:
+        case {"status": {"conditions": [*conditions]}}:
+            return next((each for each in conditions if isinstance(each, dict) and each.get("type") == "Ready"), None)
+    return None
+
+
+def _drop_numbers(line: str) -> str:
+    """Return a line without the words that have digits, such as times, ports and ids."""
+    return re.sub(r"[\w-]+", lambda word: "" if re.search(r"\d", word[0]) else word[0], line)
+
+
+def _quote(text: str) -> str:
+    """Return the words around a failure. A structured log has them far from the start of its line."""
+    failure = CONNECTION_FAILURE.search(text)
+    assert failure
+    return shortened(re.split(r'["{]', text[: failure.start()])[-1][-100:] + failure[0])

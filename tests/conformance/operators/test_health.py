@@ -1,0 +1,85 @@
+"""An operator that does not work without a fault is told from one that only needs a moment."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kubeproof.conformance.operators.harness.inputs import OperatorTest
+from kubeproof.conformance.operators.harness.record import USER, Ending, Entry, Key, Record, RecordedWrite
+from kubeproof.conformance.operators.health import list_doubts
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.operators.reference import Reference
+
+pytestmark = pytest.mark.fast
+
+KEY = Key("shops.example.com", "default", "a")
+PLAN = """
+setup:
+- apiVersion: apiextensions.k8s.io/v1
+  kind: CustomResourceDefinition
+  metadata: {name: shops.example.com}
+  spec:
+    group: example.com
+    names: {kind: Shop, plural: shops}
+    versions: [{name: v1, additionalPrinterColumns: [{jsonPath: '.status.conditions[?(@.type=="COLUMN")].status'}]}]
+steps:
+- create: {apiVersion: example.com/v1, kind: Shop, metadata: {name: a}}
+"""
+
+
+def record_of(*statuses: Any, log: tuple[str, ...] = (), position: int = 1) -> Record:
+    """A run with a step for each status. The operator logs after so many writes."""
+    shop = {"apiVersion": "example.com/v1", "kind": "Shop", "metadata": {"name": "a"}}
+    shops = [shop | {"status": status} for status in statuses]
+    return Record(
+        OperatorTest(),
+        Ending("completed", len(shops)),
+        states=({}, *({KEY: each} for each in shops)),
+        writes=tuple(RecordedWrite(step, USER, "apply", KEY, None, each) for step, each in enumerate(shops, 1)),
+        timeline=tuple(Entry(1, position, "log", line) for line in log),
+        observed=frozenset({(1, KEY.resource)}),
+    )
+
+
+def doubts(folder: Path, *records: Record, column: str = "Synced") -> list[str]:
+    (folder / "plan.yaml").write_text(PLAN.replace("COLUMN", column))
+    return [each.effect for each in list_doubts(read_plan(str(folder / "plan.yaml")), Reference(""), records)]
+
+
+def ready(status: str) -> Any:
+    return {"conditions": [{"type": "Ready", "status": status, "reason": "NoDatabase"}]}
+
+
+def test_an_object_must_be_ready_after_some_step(tmp_path: Path) -> None:
+    assert doubts(tmp_path, record_of({}, ready("False"))) == ["Shop a never becomes Ready: it is False: NoDatabase"]
+    assert doubts(tmp_path, record_of(ready("True"), ready("False"))) == []
+    assert doubts(tmp_path, record_of(ready("False")), record_of(ready("True"))) == []
+
+
+def test_only_a_definition_tells_that_a_condition_is_missing(tmp_path: Path) -> None:
+    assert doubts(tmp_path, record_of({})) == []
+    [doubt] = doubts(tmp_path, record_of({}), column="Ready")
+    assert doubt.startswith("Shop a never becomes Ready: it has no such condition")
+    assert doubts(tmp_path, record_of({})._replace(observed=frozenset()), column="Ready") == []
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        "dial tcp 10.244.2.2:5432: connect: connection refused",
+        "dial tcp: lookup db.default.svc on 10.0.0.1:53: no such host",
+        "OSError: [Errno 101] Network is unreachable",
+        "java.net.UnknownHostException: db",
+        "failed to lookup address information",
+    ],
+)
+def test_a_connection_must_not_keep_failing(tmp_path: Path, failure: str) -> None:
+    log = tuple(f'{{"ts":"12:00:0{number}","id":"ab{number}f","error":"{failure}"}}' for number in range(3))
+    [doubt] = doubts(tmp_path, record_of({}, log=log))
+    assert doubt.startswith(f"a connection fails again and again: {failure[:12]}")
+    assert doubts(tmp_path, record_of({}, log=log, position=0)) == []
+    assert doubts(tmp_path, record_of({}, log=(log[0], f"caused by {failure}", f"raised {failure}"))) == []
+    assert len(doubts(tmp_path, record_of({"error": failure}))) == 1
