@@ -14,6 +14,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.records import Event
@@ -39,9 +40,11 @@ class Alone:
         access: Access = OPEN,
         *,
         bootstraps: bool = True,
+        settings: Settings = DEFAULT_SETTINGS,
     ) -> None:
         self._now, self._random, self._bugs, self._libraries = now, random, bugs, libraries
         self._access = access
+        self._settings = settings
         self.store = store or Server.alone()
         self.restart()
         if bootstraps:
@@ -61,7 +64,8 @@ class Alone:
 
     def restart(self) -> None:
         """Start the API server anew: it forgets what it remembered for watches, and those that were open get nothing more."""
-        self.api = ApiServer(self.run(storage.WatchCaches.start(bugs=self._bugs)), bugs=self._bugs, access=self._access)
+        caches = self.run(storage.WatchCaches.start(bugs=self._bugs))
+        self.api = ApiServer(caches, bugs=self._bugs, access=self._access, settings=self._settings)
 
     def compact(self) -> None:
         """Forget all states of the store but the newest."""

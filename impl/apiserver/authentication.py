@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 
 from kubeproof.impl.apiserver import tokens
@@ -9,10 +10,16 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage import Operation
+from kubeproof.impl.apiserver.users import User
+
+VERIFIED_USER = ":user"
+"""The header with the UserInfo, in JSON, of a sender whom the connection identifies. No HTTP client can send this name."""
 
 
 def authenticated(request: Request, context: Context) -> Operation[Context]:
-    """The context with the user whose token the request brings. Raises ApiError if the token is not accepted."""
+    """The context with the user of the request. Raises ApiError if its token is not accepted."""
+    if verified := request.headers.get(VERIFIED_USER):
+        return replace(context, user=User.parse(json.loads(verified)))
     credentials = request.headers.get("authorization")
     if credentials is None:
         return context
@@ -20,7 +27,7 @@ def authenticated(request: Request, context: Context) -> Operation[Context]:
     try:
         if scheme.lower() != "bearer":
             raise tokens.InvalidToken
-        user, _ = yield from tokens.user_of(token.strip(), tokens.AUDIENCES, context)
+        user, _ = yield from tokens.user_of(token.strip(), context.settings.audiences, context)
     except tokens.InvalidToken:
         raise ApiError(401, "Unauthorized", "Unauthorized") from None
     return replace(context, user=user)

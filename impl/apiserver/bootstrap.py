@@ -11,6 +11,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry.priority_class import SYSTEM
 from kubeproof.impl.apiserver.registry.role import ROLES
 from kubeproof.impl.apiserver.server import ApiServer
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -19,11 +20,6 @@ PRIORITIES = {
     "system-node-critical": "must not be moved from their current node.",
     "system-cluster-critical": "must run in the cluster, but can be moved to another node if necessary.",
 }
-SERVICE: Object = {
-    "metadata": {"name": "kubernetes", "labels": {"component": "apiserver", "provider": "kubernetes"}},
-    "spec": {"clusterIP": "10.96.0.1", "ports": [{"name": "https", "port": 443, "targetPort": 6443}]},
-}
-"""The address of the API servers inside of the cluster."""
 OBJECTS: tuple[tuple[str, Object], ...] = (
     *[("/api/v1/namespaces", {"metadata": {"name": name}}) for name in NAMESPACES],
     *[
@@ -33,18 +29,25 @@ OBJECTS: tuple[tuple[str, Object], ...] = (
         )
         for name, purpose in PRIORITIES.items()
     ],
-    ("/api/v1/namespaces/default/services", SERVICE),
 )
 """Their addresses, and what is sent there."""
 
 
 def bootstrap(server: ApiServer, context: Context) -> Operation[None]:
     """Prepare the store."""
-    for path, value in OBJECTS:
+    for path, value in (*OBJECTS, ("/api/v1/namespaces/default/services", _make_service(server.settings))):
         yield from server.handle(Request("POST", path, body=json.dumps(value).encode()), context)
     if server.access.authorization == "RBAC":
         yield from _restore_roles(server, context)
     yield from repair(context)
+
+
+def _make_service(settings: Settings) -> Object:
+    """Return the Service of the API servers, which has the first address of the range."""
+    return {
+        "metadata": {"name": "kubernetes", "labels": {"component": "apiserver", "provider": "kubernetes"}},
+        "spec": {"clusterIP": str(settings.service_network[1]), "ports": [{"name": "https", "port": 443, "targetPort": 6443}]},
+    }
 
 
 def _restore_roles(server: ApiServer, context: Context) -> Operation[None]:

@@ -9,6 +9,7 @@ from kubeproof.impl.apiserver.authorization.authorizer import ALWAYS_ALLOW, Auth
 from kubeproof.impl.apiserver.bugs import NO_BUGS, Bugs
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN, User
@@ -39,6 +40,7 @@ class Context:
     accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = field(default_factory=dict)
     """The tokens, with the audiences in question, that the server has accepted lately: until when, for whom, and for what."""
     bugs: Bugs = NO_BUGS
+    settings: Settings = DEFAULT_SETTINGS
     awaited_version: int = 0
     """The version that the server must have seen for a better answer."""
     token_key: str = ""

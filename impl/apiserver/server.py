@@ -28,6 +28,7 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.representation import Representation
 from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
+from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.unimplemented import PREFIX
@@ -43,14 +44,22 @@ NOT_ENFORCED = PREFIX + "allows everything to {user} and to all other users: sta
 class ApiServer:
     """Serves the objects of one store. Whoever runs it passes the events of the store to its `caches`, its only state."""
 
-    def __init__(self, caches: WatchCaches, kinds: Iterable[Kind] = KINDS, bugs: Bugs = NO_BUGS, access: Access = OPEN) -> None:
+    def __init__(
+        self,
+        caches: WatchCaches,
+        kinds: Iterable[Kind] = KINDS,
+        bugs: Bugs = NO_BUGS,
+        access: Access = OPEN,
+        settings: Settings = DEFAULT_SETTINGS,
+    ) -> None:
         self.caches = caches
-        self.admission = AllPlugins(caches, lambda: self.directory.kinds)
+        self.admission = AllPlugins(caches, lambda: self.directory.kinds, settings)
         self.access = access
+        self.settings = settings
         self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
         self._warns_of_roles = access.authorization == "AlwaysAllow"
         self._bugs = bugs
-        self._kinds = ServedKinds(kinds)
+        self._kinds = ServedKinds(kind for kind in kinds if kind.api_version not in settings.disabled_versions)
         self._accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = {}
 
     @property
@@ -67,6 +76,7 @@ class ApiServer:
         try:
             context.bugs, context.accepted_tokens = self._bugs, self._accepted_tokens
             context.authorizer, context.admin_token_sha256 = self._authorizer, self.access.admin_token_sha256
+            context.settings = self.settings
             context = yield from authenticated(request, context)
             context = _authorized(request, context)
             served = self._kinds.at(self.caches)

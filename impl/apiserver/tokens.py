@@ -20,9 +20,6 @@ from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import AUTHENTICATED, SERVICE_ACCOUNT, User, groups_of_accounts
 
-ISSUER = "https://kubernetes.default.svc"
-AUDIENCES = (ISSUER,)
-"""The audiences of the API server itself."""
 KEY = "/tokenkeys/hs256"
 HEADER = {"alg": "HS256", "typ": "JWT"}
 BOUND = {"pod": "pods", "secret": "secrets", "node": "nodes"}
@@ -44,7 +41,7 @@ def issue(account: Object, bound: Object, audiences: Collection[str], seconds: i
         "aud": [*audiences],
         "exp": now + seconds,
         "iat": now,
-        "iss": ISSUER,
+        "iss": context.settings.issuer,
         "jti": new_uid(context.random),
         "kubernetes.io": {"namespace": metadata["namespace"], "serviceaccount": reference(account), **bound},
         "nbf": now,
@@ -64,12 +61,19 @@ def user_of(token: str, audiences: Collection[str], context: Context) -> Operati
 
     A server does not check a token again that it has just accepted (apiserver, pkg/authentication/token/cache).
     """
+    if (user := context.settings.static_tokens.get(token)) and (own := find_own(audiences, context)):
+        return user, own
     accepted, key = context.accepted_tokens, (token, *audiences)
     for each in [each for each, (end, *_) in accepted.items() if end <= context.now]:
         del accepted[each]
     if key not in accepted:
         accepted[key] = later(context.now, ACCEPTED_S), *(yield from _checked(token, audiences, context))
     return accepted[key][1:]
+
+
+def find_own(audiences: Collection[str], context: Context) -> list[str]:
+    """Return those of the audiences that are the server's. A token that names none is valid for these."""
+    return [audience for audience in context.settings.audiences if audience in audiences]
 
 
 def is_signed(token: str, key: str) -> bool:

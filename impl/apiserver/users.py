@@ -14,6 +14,12 @@ class User(NamedTuple):
     groups: tuple[str, ...]
     extra: Mapping[str, tuple[str, ...]] = {}
 
+    @classmethod
+    def parse(cls, info: Mapping[str, Any]) -> User:
+        """Read a UserInfo object."""
+        extra = {name: tuple(values) for name, values in info.get("extra", {}).items()}
+        return cls(info["username"], info.get("uid", ""), tuple(info.get("groups", ())), extra)
+
     def shown(self) -> dict[str, Any]:
         """The UserInfo object."""
         info = {

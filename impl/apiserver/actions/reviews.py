@@ -36,10 +36,10 @@ def _review_token(value: Object, context: Context) -> Operation[None]:
     token = value["spec"].get("token")
     if not token:
         raise bad_request("token is required for TokenReview in authentication")
-    wanted = value["spec"].get("audiences") or tokens.AUDIENCES
+    wanted = value["spec"].get("audiences") or context.settings.audiences
     try:
-        if digest(token) == context.admin_token_sha256 and tokens.ISSUER in wanted:
-            user, audiences = ADMIN, [*tokens.AUDIENCES]
+        if digest(token) == context.admin_token_sha256 and (audiences := tokens.find_own(wanted, context)):
+            user = ADMIN
         else:
             user, audiences = yield from tokens.user_of(token, wanted, context)
         value["status"] = {"authenticated": True, "user": user.shown(), "audiences": audiences}

@@ -49,7 +49,7 @@ def request_token(admission: Admission, target: Target, request: Request, contex
         )
     if causes := [*_problems(spec["expirationSeconds"])]:
         raise _invalid(causes)
-    audiences = spec["audiences"] = spec.get("audiences") or [*tokens.AUDIENCES]
+    audiences = spec["audiences"] = spec.get("audiences") or [*context.settings.audiences]
     bound = yield from _bound(spec.get("boundObjectRef"), target)
     token = yield from tokens.issue(account, bound, audiences, spec["expirationSeconds"], context)
     own = {name: account["metadata"][name] for name in ("name", "namespace", "uid")}

@@ -18,11 +18,13 @@ from kubeproof.impl.apiserver.admission.dynamic.review import Kinds
 from kubeproof.impl.apiserver.admission.limit_ranger import LimitRanger
 from kubeproof.impl.apiserver.admission.namespace_lifecycle import NamespaceLifecycle
 from kubeproof.impl.apiserver.admission.node_declared_features import NodeDeclaredFeatureValidator
+from kubeproof.impl.apiserver.admission.owner_references import OwnerReferencesPermissionEnforcement
 from kubeproof.impl.apiserver.admission.persistent_volume_claim_resize import PersistentVolumeClaimResize
 from kubeproof.impl.apiserver.admission.pod_resize_validator import PodResizeValidator
 from kubeproof.impl.apiserver.admission.pod_security import PodSecurity
 from kubeproof.impl.apiserver.admission.pod_topology_labels import PodTopologyLabels
 from kubeproof.impl.apiserver.admission.priority import Priority
+from kubeproof.impl.apiserver.admission.privileged_containers import NoPrivilegedContainers
 from kubeproof.impl.apiserver.admission.resource_quota import ResourceQuota
 from kubeproof.impl.apiserver.admission.runtime_class import RuntimeClass
 from kubeproof.impl.apiserver.admission.service_account import ServiceAccount
@@ -32,8 +34,18 @@ from kubeproof.impl.apiserver.admission.taint_nodes_by_condition import TaintNod
 from kubeproof.impl.apiserver.authorization.writes import CreateOnUpdate, Escalation
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.custom.lifecycle import DefinitionLifecycle
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.unimplemented import Unimplemented
+
+DEFAULT_PLUGINS = frozenset(
+    """NamespaceLifecycle LimitRanger ServiceAccount TaintNodesByCondition PodSecurity Priority DefaultTolerationSeconds
+    DefaultStorageClass StorageObjectInUseProtection PersistentVolumeClaimResize RuntimeClass CertificateApproval
+    CertificateSigning DefaultIngressClass PodTopologyLabels NodeDeclaredFeatureValidator PodResizeValidator
+    MutatingAdmissionPolicy MutatingAdmissionWebhook ValidatingAdmissionPolicy ValidatingAdmissionWebhook ResourceQuota""".split()  # noqa: SIM905
+)
+OPTIONAL_PLUGINS = frozenset({OwnerReferencesPermissionEnforcement.__name__})
+"""The plugins that settings can disable, and those that they can enable."""
 
 _Step = Callable[[Write, Context], Operation[None]]
 
@@ -47,18 +59,21 @@ class _Steps(NamedTuple):
 class AllPlugins(Admission):
     """The plugins of a server, which has these caches. Each step calls only those that take part in it."""
 
-    def __init__(self, caches: WatchCaches, kinds: Kinds) -> None:
-        first = (
+    def __init__(self, caches: WatchCaches, kinds: Kinds, settings: Settings) -> None:
+        first = _select(
+            settings,
             CreateOnUpdate(),
             NamespaceLifecycle(caches),
             LimitRanger(caches),
             ServiceAccount(caches),
             TaintNodesByCondition(),
+            NoPrivilegedContainers(),
             PodSecurity(caches),
             Priority(caches),
             DefaultTolerationSeconds(),
             DefaultStorageClass(caches),
             StorageObjectInUseProtection(),
+            OwnerReferencesPermissionEnforcement(kinds),
             PersistentVolumeClaimResize(),
             RuntimeClass(caches),
             Certificates(),
@@ -67,10 +82,12 @@ class AllPlugins(Admission):
             NodeDeclaredFeatureValidator(caches),
             PodResizeValidator(caches),
         )
-        self._dynamic = mutating, validating = MutatingAdmission(caches, kinds, first), ValidatingAdmission(caches, kinds)
+        mutating = MutatingAdmission(caches, kinds, settings.disabled_plugins, first)
+        validating = ValidatingAdmission(caches, kinds, settings.disabled_plugins)
+        self._dynamic = mutating, validating
         self._configurations = [caches.of(each).present for each in CONFIGURED_BY]
-        self._plugins: tuple[Admission, ...] = (
-            *first,
+        self._plugins = first + _select(
+            settings,
             mutating,
             ServiceAddresses(),
             ParamAccess(caches, kinds),
@@ -106,3 +123,11 @@ class AllPlugins(Admission):
                 [each.finish for each in plugins if type(each).finish is not Admission.finish],
             )
         return self._concerned[key]
+
+
+def _select(settings: Settings, *plugins: Admission) -> tuple[Admission, ...]:
+    """Return the plugins that are enabled. A class has the name that its plugin has in Kubernetes."""
+    disabled = {*settings.disabled_plugins, *(OPTIONAL_PLUGINS - settings.enabled_plugins)}
+    if settings.allows_privileged:
+        disabled.add(NoPrivilegedContainers.__name__)
+    return tuple(plugin for plugin in plugins if type(plugin).__name__ not in disabled)

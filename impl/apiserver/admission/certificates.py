@@ -10,6 +10,8 @@ from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import Operation
 
 VERBS = {"approval": "approve", "status": "sign"}
+PLUGINS = {"approve": "CertificateApproval", "sign": "CertificateSigning"}
+"""The plugin of Kubernetes that requires each verb."""
 
 
 class Certificates(Admission):
@@ -28,6 +30,8 @@ class Certificates(Admission):
 
     def validate(self, write: Write, context: Context) -> Operation[None]:
         verb, value, old = VERBS.get(write.target.subresource), write.value, write.old
+        if verb and PLUGINS[verb] in context.settings.disabled_plugins:
+            return
         if verb and value and old and (verb == "approve" or encode(value)["status"] != encode(old)["status"]):
             signer = old["spec"]["signerName"]
             names = signer, f"{signer.partition('/')[0]}/*"

@@ -5,7 +5,7 @@ They are reserved before a service is written, and released after it has given t
 
 from __future__ import annotations
 
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address
 from typing import NamedTuple, NoReturn
 
 from kubeproof.impl.apiserver import addresses, storage
@@ -17,15 +17,13 @@ from kubeproof.impl.apiserver.errors import ApiError, Cause, internal_error, inv
 from kubeproof.impl.apiserver.metadata import later
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.registry.service import WITH_NODE_PORTS, is_headless, needs_health_check
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.writes import invalid
 
-NETWORK = IPv4Network("10.96.0.0/16")
-_FIRST = int(NETWORK.network_address)
-CLUSTER_IPS = Pool("/clusterips", range(_FIRST + 1, _FIRST + NETWORK.num_addresses - 1), _FIRST + 257)
-NODE_PORTS = Pool("/nodeports", range(30000, 32768), 30086)
-POOLS = (CLUSTER_IPS, NODE_PORTS)
+STATIC_MIN = 16
+"""The start of a range is kept for numbers that services request, unless the range is no larger than this."""
 REQUEST_SECONDS = 60
 """The time after which a request has ended: it writes no service any more for what it has reserved."""
 
@@ -37,13 +35,36 @@ class Number(NamedTuple):
     number: int
 
 
-def held(spec: Object) -> set[Number]:
+class Pools(NamedTuple):
+    """The cluster IPs and the node ports of a cluster."""
+
+    cluster_ips: Pool
+    node_ports: Pool
+
+    @classmethod
+    def make(cls, settings: Settings) -> Pools:
+        """Return the pools for the ranges of a server (calculateRangeOffset of ipallocator and portallocator)."""
+        network, ports = settings.service_network, settings.node_ports
+        numbers = range(int(network.network_address) + 1, int(network.broadcast_address))
+        return cls(
+            _make_pool("/clusterips", numbers, min(network.num_addresses // 16, 256)),
+            _make_pool("/nodeports", ports, min(len(ports) // 32, 128)),
+        )
+
+
+def _make_pool(key: str, numbers: range, static: int) -> Pool:
+    if len(numbers) <= STATIC_MIN:
+        return Pool(key, numbers, numbers.start)
+    return Pool(key, numbers, numbers.start + max(static, STATIC_MIN))
+
+
+def held(spec: Object, pools: Pools) -> set[Number]:
     """The numbers that a service has. An ExternalName has none, whatever its fields say."""
     if spec["type"] == "ExternalName":
         return set()
     ports = {port.get("nodePort", 0) for port in spec.get("ports", ())} | {spec.get("healthCheckNodePort", 0)}
-    return {Number(NODE_PORTS, port) for port in ports - {0}} | {
-        Number(CLUSTER_IPS, int(IPv4Address(address)))
+    return {Number(pools.node_ports, port) for port in ports - {0}} | {
+        Number(pools.cluster_ips, int(IPv4Address(address)))
         for address in spec.get("clusterIPs", ())
         if addresses.family(address) == FAMILY
     }
@@ -79,18 +100,20 @@ class ServiceAddresses(Admission):
     def finish(self, write: Write, context: Context) -> Operation[None]:
         if context.dry_run or write.old is None or write.target.subresource:
             return
-        new = held(write.value["spec"]) if write.value else set()
-        for each in sorted(held(write.old["spec"]) - new):
+        pools = Pools.make(context.settings)
+        new = held(write.value["spec"], pools) if write.value else set()
+        for each in sorted(held(write.old["spec"], pools) - new):
             yield from reservations.release(each.pool, each.number)
 
 
 def repair(context: Context) -> Operation[None]:
     """Free the numbers that no service has, and that no pending request can write. A server that has crashed leaves some."""
+    pools = Pools.make(context.settings)
     found = []
-    for pool in POOLS:
+    for pool in pools:
         found += [(pool, each) for each in (yield from reservations.reservations(pool))]
     services = yield from storage.list_("/services", ListOptions(recursive=True))
-    used = set().union(*[held(service["spec"]) for service in services.items])
+    used = set().union(*[held(service["spec"], pools) for service in services.items])
     for pool, each in found:
         is_pending = context.now < later(each["metadata"]["creationTimestamp"], REQUEST_SECONDS)
         if Number(pool, each["number"]) not in used and (context.bugs.pending_reservations_freed or not is_pending):
@@ -102,6 +125,7 @@ class Allocation:
 
     def __init__(self, write: Write, context: Context) -> None:
         self._write, self._context, self._reserved = write, context, list[Number]()
+        self._pools = Pools.make(context.settings)
 
     def cluster_ip(self, spec: Object, old: Object | None) -> Operation[None]:
         """Reserve the address that the service wants, or any."""
@@ -112,15 +136,15 @@ class Allocation:
         if wanted:
             number = int(IPv4Address(wanted))
             problem = "the provided network does not match the current range"
-            if number in CLUSTER_IPS.numbers:
-                problem = "" if self._context.dry_run else (yield from self._reserve(CLUSTER_IPS, number))
+            if number in self._pools.cluster_ips.numbers:
+                problem = "" if self._context.dry_run else (yield from self._reserve(self._pools.cluster_ips, number))
             if problem:
                 message = f"failed to allocate IP {wanted}: {problem}"
                 self._reject(invalid_value("spec.clusterIPs", [wanted], message))
         elif self._context.dry_run:
-            wanted = str(NETWORK.network_address)
+            wanted = str(self._context.settings.service_network.network_address)
         else:
-            wanted = str(IPv4Address((yield from self._reserve_any(CLUSTER_IPS))))
+            wanted = str(IPv4Address((yield from self._reserve_any(self._pools.cluster_ips))))
         spec["clusterIP"], spec["clusterIPs"] = wanted, [wanted]
 
     def node_ports(self, spec: Object, old: Object | None) -> Operation[None]:
@@ -129,7 +153,7 @@ class Allocation:
             return
         ports = spec.get("ports", [])
         chooses = _chooses_node_ports(spec)
-        known = held(old) if old is not None else set()
+        known = held(old, self._pools) if old is not None else set()
         shared: dict[int, int] = {}
         seen: set[tuple[str, int]] = set()
         for place, port in enumerate(ports):
@@ -141,10 +165,10 @@ class Allocation:
                 wanted = wanted or shared.get(port.get("port", 0), 0) or next(iter(same), 0)
                 is_new = shared.get(port.get("port", 0)) != wanted
             else:
-                is_new = Number(NODE_PORTS, wanted) not in {*known, *self._reserved}
+                is_new = Number(self._pools.node_ports, wanted) not in {*known, *self._reserved}
             if not wanted:
-                wanted = yield from self._reserve_any(NODE_PORTS)
-            elif is_new and (problem := (yield from self._reserve(NODE_PORTS, wanted))):
+                wanted = yield from self._reserve_any(self._pools.node_ports)
+            elif is_new and (problem := (yield from self._reserve(self._pools.node_ports, wanted))):
                 self._reject(invalid_value(f"spec.ports[{place}].nodePort", wanted, problem))
             if old is not None and (port["protocol"], wanted) in seen:
                 raise ApiError(500, "", f"duplicate nodePort: {{{port['protocol']} {wanted}}}")
@@ -158,8 +182,8 @@ class Allocation:
             return
         wanted = spec.get("healthCheckNodePort", 0)
         if not wanted:
-            spec["healthCheckNodePort"] = yield from self._reserve_any(NODE_PORTS)
-        elif problem := (yield from self._reserve(NODE_PORTS, wanted)):
+            spec["healthCheckNodePort"] = yield from self._reserve_any(self._pools.node_ports)
+        elif problem := (yield from self._reserve(self._pools.node_ports, wanted)):
             message = f"failed to allocate requested HealthCheck NodePort {wanted}: {problem}"
             raise internal_error(message)
 
@@ -171,7 +195,7 @@ class Allocation:
             return "provided port is already allocated" if is_taken else ""
         if number not in pool.numbers:
             return f"provided port is not in the valid range. The range of valid ports is {pool.numbers[0]}-{pool.numbers[-1]}"
-        taken = "provided IP is already allocated" if pool is CLUSTER_IPS else "provided port is already allocated"
+        taken = "provided IP is already allocated" if pool is self._pools.cluster_ips else "provided port is already allocated"
         try:
             yield from reservations.reserve(pool, number, self._context)
         except AlreadyReserved:
@@ -187,7 +211,8 @@ class Allocation:
         try:
             number = yield from reservations.reserve_any(pool, self._context)
         except Exhausted:
-            raise internal_error("failed to allocate: range is full") from None
+            what = "nodePort" if pool is self._pools.node_ports else "serviceIP"
+            raise internal_error(f"failed to allocate a {what}: range is full") from None
         self._note(Number(pool, number))
         return number
 

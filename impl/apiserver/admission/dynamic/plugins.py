@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.impl.apiserver.admission.dynamic import mutating_policies, policies, validating_policies, webhooks
 from kubeproof.impl.apiserver.admission.dynamic.review import Kinds, Review
@@ -27,9 +27,12 @@ class _Dynamic(Admission):
     """The policies, bindings and webhook configurations of one sort, as the server has seen them."""
 
     sort: tuple[Kind, Kind, Kind]
+    names: tuple[str, str]
+    """Kubernetes has one plugin for the policies and one for the webhooks."""
 
-    def __init__(self, caches: WatchCaches, kinds: Kinds) -> None:
+    def __init__(self, caches: WatchCaches, kinds: Kinds, disabled: Collection[str]) -> None:
         self._caches, self._kinds = caches, kinds
+        self._has_policies, self._has_webhooks = (name not in disabled for name in self.names)
         self._policies, self._bindings, self._configurations = (f"/{each.folder}" for each in self.sort)
 
     def _review(self, write: Write, context: Context) -> Review | None:
@@ -43,10 +46,14 @@ class _Dynamic(Admission):
         return Review(write, context, self._caches, self._kinds)
 
     def _invocations(self, review: Review) -> Operation[list[policies.Invocation]]:
-        return policies.invocations(review, self._caches.below(self._policies), self._caches.below(self._bindings))
+        if not self._has_policies:
+            return []
+        return (yield from policies.invocations(review, self._caches.below(self._policies), self._caches.below(self._bindings)))
 
     def _webhooks(self) -> Iterator[tuple[str, Object]]:
         """Each webhook with the name of its configuration."""
+        if not self._has_webhooks:
+            return
         for configuration in self._caches.below(self._configurations):
             yield from ((configuration["metadata"]["name"], each) for each in configuration.get("webhooks") or ())
 
@@ -55,9 +62,10 @@ class MutatingAdmission(_Dynamic):
     """If a policy or a webhook changes the object, the plugins before this one run again, and then those that ask for it."""
 
     sort = MUTATING_POLICY, MUTATING_BINDING, MUTATING_WEBHOOKS
+    names = "MutatingAdmissionPolicy", "MutatingAdmissionWebhook"
 
-    def __init__(self, caches: WatchCaches, kinds: Kinds, earlier: Sequence[Admission]) -> None:
-        super().__init__(caches, kinds)
+    def __init__(self, caches: WatchCaches, kinds: Kinds, disabled: Collection[str], earlier: Sequence[Admission]) -> None:
+        super().__init__(caches, kinds, disabled)
         self._earlier = earlier
 
     def admit(self, write: Write, context: Context) -> Operation[None]:
@@ -108,6 +116,7 @@ class ValidatingAdmission(_Dynamic):
     """Sees the object as it is going to be stored."""
 
     sort = VALIDATING_POLICY, VALIDATING_BINDING, VALIDATING_WEBHOOKS
+    names = "ValidatingAdmissionPolicy", "ValidatingAdmissionWebhook"
 
     def admit(self, write: Write, context: Context) -> Operation[None]:
         """What is sent to a subresource such as /eviction is not stored, and so has no step `validate`."""

@@ -1,0 +1,32 @@
+"""What the flags of kube-apiserver change in the behaviour of a server."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from ipaddress import IPv4Network
+from typing import NamedTuple
+
+from kubeproof.impl.apiserver.users import User
+
+ISSUER = "https://kubernetes.default.svc"
+
+
+class Settings(NamedTuple):
+    """The defaults are those of every cluster but that of `kubeproof envtest`."""
+
+    disabled_plugins: frozenset[str] = frozenset()
+    enabled_plugins: frozenset[str] = frozenset()
+    """The admission plugins that run besides the default ones, by their names in Kubernetes."""
+    disabled_versions: frozenset[str] = frozenset()
+    """The built-in versions that are not served, such as batch/v1."""
+    service_network: IPv4Network = IPv4Network("10.96.0.0/16")
+    node_ports: range = range(30000, 32768)
+    allows_privileged: bool = True
+    issuer: str = ISSUER
+    audiences: tuple[str, ...] = (ISSUER,)
+    """The audiences of the API server itself, of which a token needs one."""
+    static_tokens: Mapping[str, User] = {}
+    """The users of --token-auth-file, by their tokens."""
+
+
+DEFAULT_SETTINGS = Settings()
