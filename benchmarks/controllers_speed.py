@@ -15,7 +15,8 @@ from functools import partial
 from itertools import cycle
 from random import Random
 
-from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS, control_plane
+from kubeproof.conformance.serve.components import control_plane
+from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.impl.client.controller import Controller, Watched, Work
 from kubeproof.impl.client.manager import ControllerManager

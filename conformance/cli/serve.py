@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import gc
 import os
-import resource
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from ipaddress import ip_address
@@ -22,8 +21,9 @@ from kubeproof.conformance.report.results import check_lines, printable
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.extras import how_to_get
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import exit_code
+from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
+from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
@@ -32,8 +32,6 @@ if TYPE_CHECKING:
     from kubeproof.impl.apiserver.access import Authorization
     from kubeproof.impl.node.stand_in import Rule
 
-OPEN_MAX = 10_240
-"""The limit of open files that macOS accepts where its hard limit is infinite."""
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"
 OF_ETCD = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
 MEANINGS = {
@@ -197,7 +195,7 @@ def serve(
     Examples:
       kubeproof serve                                 print the kubectl command to use
       kubeproof serve --kubeconfig config --data dir  keep the objects for the next time
-      kubeproof serve --apply crds -- go test ./...   run a test suite on a new cluster
+      kubeproof serve --apply crds -- pytest          run a test suite on a new cluster
       kubeproof serve --masters 3 --chaos pause       test your operator against pauses of the control plane
       kubeproof serve --etcd                          print the etcdctl command to use
     """
@@ -209,7 +207,7 @@ def serve(
     if rules and api_only:
         raise click.UsageError("--image has no meaning with --api-only")
     authorization = authorization or ("RBAC" if command else "AlwaysAllow")
-    _raise_limit_of_open_files()
+    raise_limit_of_open_files()
     plan = None
     if masters:
         from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
@@ -230,7 +228,7 @@ def serve(
         from kubeproof.conformance.serve.manifests import read_manifests
         from kubeproof.impl.node.stand_in import StandIn
 
-        gc.set_threshold(*components.GARBAGE_THRESHOLDS)
+        gc.set_threshold(*GARBAGE_THRESHOLDS)
 
     def ready(url: str, config: Path) -> None:
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
@@ -245,16 +243,6 @@ def serve(
             return _serve_command(options, command)
         server.serve(options, ready)
     return 0
-
-
-def _raise_limit_of_open_files() -> None:
-    """Each watch has a connection, and the soft limit of macOS is 256. Go's runtime raises it, too, for etcd and Kubernetes."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for wanted in (hard, OPEN_MAX):
-        if wanted > soft >= 0:
-            with suppress(ValueError, OSError):
-                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-                return
 
 
 def _reject_unused(context: click.Context, mode: str | None) -> None:
@@ -287,7 +275,10 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             click.echo("kubeproof serve: the command has sent no request, so there is no Run to check", err=True)
             return ended.code
         result = check_file(str(cluster.run), None, Limits())
-    click.echo("\n".join(check_lines(result if options.out else replace(result, subject="the recorded Run"))), err=True)
+    if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
+        click.echo("\n".join(check_lines(result if options.out else replace(result, subject="the recorded Run"))), err=True)
+    if ended.code:
+        click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     return ended.code or exit_code([result.verdict])
 
 

@@ -5,17 +5,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from hmac import compare_digest
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
 from kubeproof.conformance.serve.notes import note
-from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver import impersonation, unimplemented
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.serve.pod_streams import PodStreams
 
 WATCH_S = 1800
 """Duration of a watch whose client does not set timeoutSeconds."""
@@ -60,10 +62,7 @@ class Application:
             headers.pop(name, None)
         url = f"{scope['raw_path'].decode('latin-1')}?{scope['query_string'].decode('latin-1')}".rstrip("?")
         try:
-            if not headers.get("authorization"):
-                raise ApiError(401, "Unauthorized", "Unauthorized")
-            if compare_digest(headers["authorization"].encode("latin-1"), self._authorization):
-                del headers["authorization"]  # the API server itself accepts only the tokens of service accounts
+            self._authenticate(scope, headers)
             body = await _json_body(receive, headers.get("content-type", ""))
             request = Request.to(scope["method"], url, headers, body)
             number, response = await self._handler.answer(request)
@@ -88,6 +87,13 @@ class Application:
             self._streams.is_stopping = True
         for each in self._open:
             each.set()
+
+    def _authenticate(self, scope: Mapping[str, Any], headers: dict[str, str]) -> None:  # noqa: ARG002
+        """Change the headers so that the API server finds the sender in them. Raises ApiError."""
+        if not headers.get("authorization"):
+            raise ApiError(401, "Unauthorized", "Unauthorized")
+        if compare_digest(headers["authorization"].encode("latin-1"), self._authorization):
+            del headers["authorization"]  # the API server itself accepts only the tokens of service accounts
 
     def _note_gaps(self, warnings: Iterable[str]) -> None:
         """Log each warning about what the reference does not implement once, since many clients hide warnings."""

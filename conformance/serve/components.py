@@ -21,8 +21,6 @@ from kubeproof.impl.node.stand_in import Rule, StandIn
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 
 PERIOD_S = 1
-GARBAGE_THRESHOLDS = 100_000, 20, 100
-"""Python looks for garbage this seldom: a cluster has millions of values that stay, and hardly any that refer to each other."""
 
 
 def control_plane(

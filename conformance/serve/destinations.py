@@ -16,6 +16,10 @@ class Destinations(NamedTuple):
 
     services: Mapping[str, str] = {}
     networks: tuple[IPv4Network | IPv6Network, ...] = ()
+    skips_others: bool = True
+    """Whether a webhook behind any other existing Service is skipped. If not, its call fails."""
+    option: str = "--webhook-network"
+    """How the user allows a network."""
 
     @classmethod
     def parse(cls, services: Iterable[str] = (), networks: Iterable[str] = ()) -> Destinations:

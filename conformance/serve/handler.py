@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 LATE_S = 3
 """Longest wait of a client for a version that the store has not reached (apiserver, pkg/storage/cacher/watch_cache.go)."""
 LATE_LOOKS = 30
+COMPACTION_S = 300
+"""Old states are removed so often, those that are younger than this excepted (kube-apiserver's default)."""
 REQUEST_S = 34
 """Longest time of a request that waits for webhooks (apiserver, pkg/endpoints/handlers/rest.go)."""
 
@@ -220,6 +222,15 @@ class Handler:
                 if isinstance(calls := self._advanced(operation, None, f"request {number}"), Calls):
                     self._wait(number, operation, calls)
         return events
+
+    async def compact_regularly(self, period_s: float = COMPACTION_S) -> None:
+        """Remove the states that are older than a period, again and again."""
+        revision = 0
+        while True:
+            await asyncio.sleep(period_s)
+            old, revision = revision, self._server.store.store.revision
+            if 0 < old < revision:
+                self.compact(old)
 
     def compact(self, revision: int) -> None:
         """Remove the states of the store before a revision."""

@@ -6,16 +6,16 @@ import asyncio
 import os
 import signal
 import socket
+import ssl
 from collections.abc import Callable, Coroutine, Sequence
 from pathlib import Path
 from threading import Event
 from types import FrameType
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 import uvicorn
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.serve.credentials import Certificate, write_certificate
 from kubeproof.conformance.serve.notes import LOGGING
 from kubeproof.conformance.serve.protocol import Protocol as JoiningProtocol
 
@@ -36,22 +36,30 @@ class Application(Protocol):
     def stop(self) -> None: ...
 
 
+class TlsFiles(NamedTuple):
+    """The certificate of a server and its key. With `client_ca`, clients may present a certificate that it has signed."""
+
+    certificate: Path
+    key: Path
+    client_ca: Path | None = None
+
+
 def serve_https(
     application: Application,
     listeners: Sequence[socket.socket],
-    identity: Certificate,
-    folder: Path,
+    files: TlsFiles,
     ready: Callable[[], None],
     background: Background,
     until: Event | None = None,
 ) -> None:
-    """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set. Files go to the folder."""
-    certificate_file, key_file = write_certificate(identity, folder)
+    """Serve until SIGTERM or Ctrl-C, or in another thread than the main one until an event is set."""
     config = configuration(
         application,
         log_config=None if until else LOGGING,  # the logging of a process that we are a guest in stays as it is
-        ssl_certfile=certificate_file,
-        ssl_keyfile=str(key_file),
+        ssl_certfile=files.certificate,
+        ssl_keyfile=str(files.key),
+        ssl_ca_certs=files.client_ca and str(files.client_ca),
+        ssl_cert_reqs=ssl.CERT_OPTIONAL if files.client_ca else ssl.CERT_NONE,
     )
     server = _Server(config, ready, application.stop, background, until)
     server.run([*listeners])
@@ -76,8 +84,8 @@ def configuration(application: Callable[..., Any], **options: Any) -> uvicorn.Co
     )
 
 
-def listen(address: str, port: int) -> socket.socket:
-    """Listen on a port; 0 is any free one. Raises InvalidInput."""
+def listen(address: str, port: int, option: str = "--port") -> socket.socket:
+    """Listen on a port; 0 is any free one. Raises InvalidInput, which names the option."""
     try:
         listener = socket.create_server((address, port), family=socket.AF_INET6 if ":" in address else socket.AF_INET)
         # Each connection inherits it. Otherwise the body of an answer waits 40 ms until the client has confirmed the head.
@@ -85,7 +93,7 @@ def listen(address: str, port: int) -> socket.socket:
         return listener
     except OSError as error:
         reason = os.strerror(error.errno) if error.errno else str(error)
-        raise InvalidInput("--port", None, f"cannot listen on {address}, port {port}: {reason}") from None
+        raise InvalidInput(option, None, f"cannot listen on {address}, port {port}: {reason}") from None
 
 
 def url_of(listener: socket.socket) -> str:

@@ -34,8 +34,12 @@ class Commit(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
 class Journal:
     """A store whose changes are on disk before they are acknowledged. Use `close` at the end."""
 
-    def __init__(self, folder: str) -> None:
-        """Open or make the folder. Raises InvalidInput if it cannot be used, or another server uses it."""
+    def __init__(self, folder: str, *, is_durable: bool = True) -> None:
+        """Open or make the folder. Raises InvalidInput if it cannot be used, or another server uses it.
+
+        Unless it `is_durable`, changes survive a crash of the process, but not of the machine.
+        """
+        self._is_durable = is_durable
         self._path = path = Path(folder) / FILE
         with ExitStack() as opened:
             try:
@@ -72,6 +76,8 @@ class Journal:
         backend, size = self.store.backend, os.fstat(self._file).st_size
         try:
             _write(self._file, Commit(_changes(backend.key), _changes(backend.meta), _changes(backend.lease)))
+            if self._is_durable:
+                os.fsync(self._file)
         except OSError as error:
             with suppress(OSError):  # after a failed fsync the file may have all of the commit, which is rejected
                 os.ftruncate(self._file, size)
@@ -85,11 +91,10 @@ def _changes(bucket: Bucket[Any, Any]) -> list[tuple[Any, Any]]:
 
 
 def _write(file: int, commit: Commit) -> None:
-    """Return when the whole commit is on disk. On a disk that is nearly full, write(2) takes a part and reports no error."""
+    """Write the whole commit. On a disk that is nearly full, write(2) takes a part and reports no error."""
     rest = memoryview(msgspec.json.encode(commit) + b"\n")
     while rest:
         rest = rest[os.write(file, rest) :]
-    os.fsync(file)
 
 
 def _replace(path: Path, commit: Commit) -> None:
@@ -99,6 +104,7 @@ def _replace(path: Path, commit: Commit) -> None:
     file = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     try:
         _write(file, commit)
+        os.fsync(file)
         new.replace(path)
     finally:
         os.close(file)

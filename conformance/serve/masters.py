@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.record.interruption import ended_by_signals
 from kubeproof.conformance.serve.application import Application
-from kubeproof.conformance.serve.components import GARBAGE_THRESHOLDS
-from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
-from kubeproof.conformance.serve.https import listen, serve_https, url_of
+from kubeproof.conformance.serve.credentials import certificate, write_certificate, write_kubeconfig
+from kubeproof.conformance.serve.https import TlsFiles, listen, serve_https, url_of
 from kubeproof.conformance.serve.pace import Pace, note_fault
+from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS
 from kubeproof.conformance.serve.run_file import open_run, rejected
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
@@ -137,5 +137,6 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         ports = [listener.getsockname()[1] for listener in listeners]
         masters = [Master(cluster, number, pace.look, token_key) for number in numbers]
         front = Front({port: Application(master, token) for port, master in zip(ports, masters, strict=True)})
-        serve_https(front, listeners, identity, folder, lambda: ready(urls, kubeconfig), pace.run)
+        files = TlsFiles(*write_certificate(identity, folder))
+        serve_https(front, listeners, files, lambda: ready(urls, kubeconfig), pace.run)
         cluster.stop()

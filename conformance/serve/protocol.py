@@ -1,6 +1,6 @@
 """HTTP/1.1 with as few writes as possible: TLS makes a record of each, and the system a packet.
 
-A request to upgrade the connection has `take_over` in its scope.
+A request to upgrade the connection has `take_over` in its scope. Each request has `tls` there, the SSLObject of its connection.
 """
 
 from __future__ import annotations
@@ -26,12 +26,15 @@ class Protocol(HttpToolsProtocol):
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
         """Begin with a new connection."""
         super().connection_made(transport)
+        self._tls = transport.get_extra_info("ssl_object")
         self.transport = cast(asyncio.Transport, _Joining(transport, self.loop))
 
     def on_headers_complete(self) -> None:
         """Begin with a request."""
+        scope = cast(dict[str, Any], self.scope)
+        scope["tls"] = self._tls
         if self.parser.should_upgrade():
-            cast(dict[str, Any], self.scope)["take_over"] = self._take_over
+            scope["take_over"] = self._take_over
         super().on_headers_complete()
 
     def data_received(self, data: bytes) -> None:

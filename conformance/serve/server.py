@@ -18,10 +18,10 @@ from typing import NamedTuple
 from kubeproof.conformance.record.interruption import ended_by_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
-from kubeproof.conformance.serve.credentials import NAME, certificate, write_kubeconfig
+from kubeproof.conformance.serve.credentials import NAME, certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.handler import Clock, Handler, present
-from kubeproof.conformance.serve.https import listen, serve_https, url_of
+from kubeproof.conformance.serve.https import TlsFiles, listen, serve_https, url_of
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.conformance.serve.pausing import Pausing
@@ -36,8 +36,6 @@ from kubeproof.impl.client.process import Start
 from kubeproof.impl.node.stand_in import StandIn
 from kubeproof.impl.store import Server
 
-COMPACTION_S = 300
-"""Old states are removed so often, those that are younger than this excepted (kube-apiserver's default)."""
 SEED_BITS = 53
 """JSON readers keep such integers exactly."""
 
@@ -100,21 +98,12 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         handler.require_intact()
 
         async def background() -> None:
-            await asyncio.gather(components.run(), _compact(handler, alone), handler.until_failure())
+            await asyncio.gather(components.run(), handler.compact_regularly(), handler.until_failure())
 
         application = Application(handler, token, PodStreams(options.stand_in, alone.handle) if options.stand_in else None)
-        serve_https(application, [listener], identity, folder, lambda: ready(url, kubeconfig), background, until)
+        files = TlsFiles(*write_certificate(identity, folder))
+        serve_https(application, [listener], files, lambda: ready(url, kubeconfig), background, until)
 
 
 def _nothing() -> None:
     """Without a folder there is nothing to save."""
-
-
-async def _compact(handler: Handler, server: Alone) -> None:
-    """Remove the states that are old, again and again."""
-    revision = 0
-    while True:
-        await asyncio.sleep(COMPACTION_S)
-        old, revision = revision, server.store.store.revision
-        if 0 < old < revision:
-            handler.compact(old)

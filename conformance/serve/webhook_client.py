@@ -85,9 +85,10 @@ class WebhookClient:
 
     async def _result(self, call: Call) -> Result:
         if call.service and call.service not in self._destinations.services:
+            if call.is_service_missing or not self._destinations.skips_others:
+                return unreachable(call)
             advice = f"run the webhook yourself, with --service {call.service}=URL"
-            skipped = Result("skipped", f"no container runs behind Service {call.service}; {advice}")
-            return unreachable(call) if call.is_service_missing else skipped
+            return Result("skipped", f"no container runs behind Service {call.service}; {advice}")
         try:
             async with asyncio.timeout(call.timeout_s):
                 return await self._posted(call)
@@ -126,7 +127,7 @@ class WebhookClient:
         found = await self._resolve(host)
         allowed = [each for each in found if self._destinations.allows(each)]
         if not allowed:
-            reason = f"{host} ({', '.join(found)}) is not on this machine; allow its network with --webhook-network"
+            reason = f"{host} ({', '.join(found)}) is not on this machine; allow its network with {self._destinations.option}"
             if call.webhook not in self._noted:  # with the failurePolicy Ignore no client is told
                 self._noted.add(call.webhook)
                 note(f'webhook "{call.webhook}" is not called: {reason}')

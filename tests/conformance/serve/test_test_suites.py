@@ -80,7 +80,7 @@ sys.exit(42)
     environment = os.environ | {"KUBERNETES_SERVICE_HOST": "127.0.0.1"}
     done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
     assert (done.returncode, done.stdout) == (42, "200 403 true False --nodes\n"), done.stderr
-    assert done.stderr.startswith("HOLDS ")
+    assert done.stderr == "kubeproof serve: the command has failed with exit code 42\n"
 
 
 def test_a_run_that_is_violated_fails_a_command_that_has_succeeded(tmp_path: Path) -> None:
