@@ -19,6 +19,7 @@ from kubeproof.conformance.cli.check import check
 from kubeproof.conformance.cli.compare import compare
 from kubeproof.conformance.cli.conform import conform
 from kubeproof.conformance.cli.doctor import doctor
+from kubeproof.conformance.cli.envtest import envtest
 from kubeproof.conformance.cli.explore import explore
 from kubeproof.conformance.cli.failover_time import failover_time
 from kubeproof.conformance.cli.init import init
@@ -60,7 +61,7 @@ GROUPS = {
         show,
         export,
     ),
-    "The reference": (explore, simulate, prove, spec, bugs, serve),
+    "The reference": (explore, simulate, prove, spec, bugs, serve, envtest),
     "Working on kubeproof": (adapters, interaction, doctor),
 }
 """The commands, as `--help` lists them."""

@@ -1,0 +1,37 @@
+"""`kubeproof envtest`."""
+
+from __future__ import annotations
+
+import os
+from importlib.util import find_spec
+from pathlib import Path
+
+import click
+
+from kubeproof.conformance.run.extras import how_to_get
+
+
+@click.command()
+@click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
+def envtest(folder: Path | None) -> int:
+    """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.
+
+    The folder has `kube-apiserver`, `etcd`, and a `kubectl` that runs yours. It is FOLDER, or one in your cache. Each suite gets
+    a new API server, which needs the extra `server`. Variables, each with a list, change it:
+
+    \b
+      KUBEPROOF_ENVTEST_CONTROLLERS       what else runs: all, or garbage-collector, namespace, scheduler, nodes, ...
+      KUBEPROOF_ENVTEST_IGNORE            unsupported flags, feature gates, plugins and versions that are no error
+      KUBEPROOF_ENVTEST_WEBHOOK_NETWORKS  where webhooks may be besides loopback
+
+    \b
+    Examples:
+      KUBEBUILDER_ASSETS=$(kubeproof envtest) go test ./...
+      KUBEBUILDER_ASSETS=$(kubeproof envtest) KUBEPROOF_ENVTEST_CONTROLLERS=all go test ./...
+    """
+    from kubeproof.conformance.envtest.assets import write_assets
+
+    if not (find_spec("uvicorn") and find_spec("httptools")):
+        raise click.ClickException(f"kubeproof envtest needs the extra `server`: {how_to_get('server')}")
+    click.echo(os.fsencode(write_assets(folder)))
+    return 0

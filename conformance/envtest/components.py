@@ -1,0 +1,47 @@
+"""The controllers, scheduler and nodes that a variable adds to the API server of envtest."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from functools import partial
+from random import Random
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.components import Components, control_plane
+from kubeproof.conformance.serve.handler import Handler
+from kubeproof.conformance.serve.pausing import Pausing
+from kubeproof.impl.cloud import USER_AGENT as CLOUD_CONTROLLER_MANAGER
+from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
+
+NODES = 3
+NAMES = {name.removesuffix("-controller"): name for name in ACCOUNTS} | {
+    "scheduler": SCHEDULER,
+    "nodes": CLOUD_CONTROLLER_MANAGER,  # It would delete the Nodes that a test creates, which are not in its cloud.
+}
+"""The names that users write, with those by which `control_plane` omits a component."""
+
+
+def find_omitted(variable: str, words: Sequence[str]) -> set[str]:
+    """Return the components that do not run. A word is a name, `all`, or a name after a minus. Raises InvalidInput."""
+    omitted = {*NAMES.values()}
+    for word in words:
+        name = word.removeprefix("-").removesuffix("-controller")
+        if word == "all":
+            omitted.clear()
+        elif name not in NAMES:
+            raise InvalidInput(variable, None, f"expected all, or some of {', '.join(NAMES)}; got {word!r}")
+        elif word.startswith("-"):
+            omitted.add(NAMES[name])
+        else:
+            omitted.discard(NAMES[name])
+    return omitted
+
+
+def start_components(omitted: set[str], handler: Handler, root_ca: str) -> Components:
+    """Start the other components, and let them furnish the cluster."""
+    nodes = 0 if CLOUD_CONTROLLER_MANAGER in omitted else NODES
+    starts = control_plane(nodes, Random(), without=omitted, root_ca=root_ca)
+    components = Components([partial(Pausing, start, handler) for start in starts], handler, time.time)
+    components.converge(syncs=True)
+    return components
