@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.formulas import Expression, Function, Relation, Sort, Symbol, Variable, name_of
+from kubeproof.models.logic.formulas import TRUE, Expression, Function, Relation, Size, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import Update, substitute
 from kubeproof.models.logic.specification import Kind, Property, Release, Specification
 from kubeproof.models.logic.text import text
+from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
 
 
 def described(spec: Specification) -> Iterator[str]:
@@ -30,6 +31,9 @@ def described(spec: Specification) -> Iterator[str]:
     ):
         yield from ("", title)
         yield from (f"  {_declared(symbol)}" for symbol in spec.symbols if wanted(symbol))
+    if spec.sizes:
+        yield from ("", "Sizes")
+        yield from (f"  {define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
     yield from ("", "Axioms")
     for axiom in spec.axioms.values():
         yield from (f"  {axiom.name}: {axiom.because}", f"    {text(axiom.formula)}")
@@ -48,6 +52,71 @@ def described(spec: Specification) -> Iterator[str]:
         for each in spec.properties.values():
             if bool(each.source) == promised:
                 yield from _property(spec, each)
+    if spec.theorems:
+        yield from ("", "Liveness")
+        for theorem in spec.theorems.values():
+            yield from _describe_theorem(spec, theorem)
+
+
+def define_size(size: Size) -> str:
+    """Return the definition of a size."""
+    parameters = f"({_list_variables(size.parameters)})" if size.parameters else ""
+    return f"{size.name}{parameters} = the number of {_list_variables([size.member])} with {text(size.body)}"
+
+
+def _describe_theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
+    yield f"  {theorem.name}: {theorem.sentence}"
+    if theorem.source:
+        yield f"    source: {theorem.source}"
+    yield f"    {state_theorem(theorem)}"
+    yield from (f"    assumes: {assumption}" for assumption in list_assumptions(spec, theorem))
+    for part in theorem.rank:
+        if not isinstance(part, Tuples):
+            yield f"    rank: {text(part)}"
+        elif part.variables:
+            yield f"    rank: those {_list_variables(part.variables)} with {text(part.body)}"
+        else:
+            yield f"    rank: whether {text(part.body)}"
+    for action, condition in theorem.helpful.items():
+        yield f"    helpful: {action}, if {'enabled' if condition is None else text(condition.formula)}"
+
+
+def state_theorem(theorem: Theorem) -> str:
+    """Return the temporal formula of a theorem."""
+    quantifiers = f"for all {_list_variables(theorem.variables)}: " if theorem.variables else ""
+    if theorem.shape is Shape.CHOOSES:
+        quantifiers += f"for some {_list_variables(theorem.chosen[-1:])}: "
+    if theorem.shape is not Shape.LEADS_TO:
+        return f"{quantifiers}eventually always ({text(theorem.goal)})"
+    if theorem.when is TRUE:
+        return f"{quantifiers}again and again ({text(theorem.goal)})"
+    return f"{quantifiers}({text(theorem.when)}) leads to ({text(theorem.goal)})"
+
+
+def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
+    """Yield everything that a theorem assumes besides the axioms."""
+    assumptions = theorem.assumptions
+    yield from theorem.assumes
+    if finite := [name_of(sort) for sort in spec.sorts if sort in spec.finite_sorts]:
+        yield f"finitely many elements of {', '.join(finite)}"
+    if assumptions.faults:
+        yield f"finitely many steps of {', '.join(assumptions.faults)}"
+    for action, calm in assumptions.calm.items():
+        yield _add_reason(f"in the end, {action} only if {text(calm.guard.formula)}", calm.because)
+    for stable in assumptions.stable.values():
+        yield _add_reason(f"in the end, always {text(stable.formula)}", stable.because)
+    for action, fair in assumptions.fair.items():
+        each = f" for each {', '.join(fair.each)}" if fair.each else ""
+        only = "" if fair.only.formula is TRUE else f" with {text(fair.only.formula)}"
+        yield _add_reason(f"weak fairness to {action}{each}{only}", fair.because)
+
+
+def _add_reason(assumption: str, because: str) -> str:
+    return f"{assumption} ({because})" if because else assumption
+
+
+def _list_variables(variables: Iterable[Variable]) -> str:
+    return ", ".join(f"{each.name}: {name_of(each.sort)}" for each in variables)
 
 
 def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...]]]:
@@ -108,7 +177,7 @@ def signature(symbol: Symbol) -> str:
 
 def heading(action: Action) -> str:
     """The action with its parameters and their sorts."""
-    return f"{action.name}({', '.join(f'{each.name}: {name_of(each.sort)}' for each in action.parameters)})"
+    return f"{action.name}({_list_variables(action.parameters)})"
 
 
 def _is_rigid(symbol: Symbol) -> bool:

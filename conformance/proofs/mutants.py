@@ -53,6 +53,8 @@ def result(spec: Specification, change: Change, finding: Finding | None, missing
     mutant = spec.mutants.get(change.mutant)
     sentence = mutant.sentence if mutant else spec.redundant.get(change.mutant.removeprefix(WITHOUT), "")
     expected = Verdict.HOLDS if expected_to_hold(spec, change) else Verdict.VIOLATED
+    if finding is not None and finding.status is Status.UNKNOWN and finding.breaks is not None:
+        expected = Verdict.UNKNOWN  # The mutant of a theorem has no lasso, and a premise fails as it must.
     details = _details(spec.name, change.mutant, expected) | {"sentence": sentence}
     subject = f"{spec.name} {change.mutant}"
     if finding is None:
@@ -61,6 +63,8 @@ def result(spec: Specification, change: Change, finding: Finding | None, missing
     message = ""
     if finding.problem:
         message = finding.problem
+    elif expected is Verdict.UNKNOWN:
+        message = f"the proof of {finding.breaks} fails; no finite lasso is declared"
     elif finding.status is Status.UNKNOWN:
         message = "neither a counterexample nor a proof was found"
     elif _VERDICT[finding.status] is not expected:

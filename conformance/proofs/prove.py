@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.proofs.work import EVERY_ACTION, SOLVER, Checked, Control, How, controls, over, specification
+from kubeproof.conformance.proofs.describe import list_assumptions
+from kubeproof.conformance.proofs.work import CONTROLS, SOLVER, Checked, Control, How, controls, over, specification
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -12,7 +13,8 @@ from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.obligations import all_names, names_below, rests_on
 from kubeproof.models.logic.prover import Outcome, Task
-from kubeproof.models.logic.specification import Property, Specification
+from kubeproof.models.logic.specification import Property, Specification, Strength
+from kubeproof.models.logic.theorems import Theorem
 from kubeproof.models.logic.unbounded import Status
 
 _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Status.UNKNOWN: Verdict.UNKNOWN}
@@ -29,7 +31,7 @@ def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, al
             specs[name] = specification(name)
         except InvalidInput as error:
             yield Result(name, "proof", Verdict.INVALID, message=str(error), details=_figures(name, 0, 0))
-    known = {name for spec in specs.values() for name in spec.properties}
+    known = {name for spec in specs.values() for name in (*spec.properties, *spec.theorems)}
     wanted = next((name for name in (wanted, *aliases) if name in known), wanted)
     targets = {name: promised(spec, wanted) for name, spec in specs.items()}
     if wanted is not None and specs and not any(targets.values()):
@@ -47,9 +49,10 @@ def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, al
     yield from _results(specs, targets, tasks, done, missing)
 
 
-def promised(spec: Specification, wanted: str | None) -> list[Property]:
+def promised(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
     """Return the property `wanted`, or else those with a source. The others are auxiliary invariants."""
-    return [each for each in spec.properties.values() if (each.source if wanted is None else each.name == wanted)]
+    declared: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
+    return [each for each in declared if (each.source if wanted is None else each.name == wanted)]
 
 
 def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
@@ -64,7 +67,7 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
     hints.save(spec.name, Hints({name: proof for name, proof in proofs.items() if name in known}, old.breaks))
 
 
-def _tasks(spec: Specification, targets: Sequence[Property]) -> list[Task]:
+def _tasks(spec: Specification, targets: Sequence[Property | Theorem]) -> list[Task]:
     """Return each obligation that one of the properties depends on, once."""
     names = {name: None for target in targets for name in names_below(spec, target)}
     return [Task(spec.name, name) for name in names]
@@ -72,7 +75,7 @@ def _tasks(spec: Specification, targets: Sequence[Property]) -> list[Task]:
 
 def _results(
     specs: Mapping[str, Specification],
-    targets: Mapping[str, Sequence[Property]],
+    targets: Mapping[str, Sequence[Property | Theorem]],
     tasks: Sequence[Task | Control],
     done: Sequence[Outcome | Checked],
     missing: str,
@@ -88,7 +91,7 @@ def _results(
                 yield about(_control(spec, checked.get(control, Checked(control, missing, True, 0.0))), control.name)
 
 
-def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | None], missing: str) -> Result:
+def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: str) -> Result:
     """Return the result for a property. One refuted obligation decides it; a missing outcome makes it unknown, for `missing`."""
     proved = [each for each in outcomes if each is not None and each.status is Status.PROVED]
     refuted = next((each for each in outcomes if each is not None and each.status is Status.REFUTED), None)
@@ -99,9 +102,7 @@ def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | N
     details = _figures(spec.name, len(outcomes), len(proved)) | {
         "sentence": target.sentence,
         "source": target.source,
-        "strength": target.strength.value,
-        "assumes": list(target.assumes),
-        "rests_on": [each.name for each in rests_on(spec, target) if each is not target],
+        **_list_grounds(spec, target),
         "outside_epr": [
             f"{each.task.obligation}: {' '.join(each.cycle)}" for each in outcomes if each is not None and each.cycle
         ],
@@ -112,6 +113,8 @@ def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | N
     worst = refuted or open_ or doubted
     if worst is not None:
         verdict = _VERDICT[worst.status if worst is not doubted else worst.second or Status.UNKNOWN]
+        if isinstance(target, Theorem):
+            verdict = Verdict.UNKNOWN  # A failed premise refutes the proof. Only a lasso refutes the theorem.
         by = "the second solver" if worst is doubted else "the solver"
         message = f"not proven: {worst.task.obligation}" + ("" if worst.picture else f" ({by} says {verdict})")
         details["picture"] = list(worst.picture)
@@ -122,9 +125,21 @@ def _proof(spec: Specification, target: Property, outcomes: Sequence[Outcome | N
     return Result(subject, "proof", Verdict.HOLDS, None, "", seconds, details)
 
 
+def _list_grounds(spec: Specification, target: Property | Theorem) -> dict[str, object]:
+    properties = [each.name for each in rests_on(spec, target) if each is not target]
+    if isinstance(target, Property):
+        return {"strength": target.strength.value, "assumes": list(target.assumes), "rests_on": properties}
+    return {
+        "liveness": True,
+        "strength": Strength.EVENTUAL.value,
+        "assumes": list(list_assumptions(spec, target)),
+        "rests_on": [*properties, *(each.name for each in target.lemmas)],
+    }
+
+
 def _control(spec: Specification, checked: Checked) -> Result:
     name = checked.control.name
-    sentence = "Every action can happen where all invariants hold." if name == EVERY_ACTION else spec.witnesses[name].sentence
+    sentence = CONTROLS[name] if name in CONTROLS else spec.witnesses[name].sentence
     verdict = Verdict.HOLDS if checked.wrong is None else Verdict.UNKNOWN if checked.unknown else Verdict.VIOLATED
     details = _figures(spec.name, 1, int(checked.wrong is None)) | {"sentence": sentence}
     broken = name if verdict is Verdict.VIOLATED else None

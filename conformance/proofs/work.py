@@ -15,9 +15,11 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hints import Hints
+from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.prover import Opinion, Outcome, Prover, Task
 from kubeproof.models.logic.satisfiable import empty_parts, run
 from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.vacuity import list_impossible
 
 WITNESS_S = 60.0
 SOLVER = f"z3 {z3.get_version_string()}"
@@ -34,13 +36,18 @@ def no_progress(done: int, total: int) -> None:
 
 
 class Control(NamedTuple):
-    """A check that a specification is not vacuous: a witness by its name, or EVERY_ACTION."""
+    """A check that a specification is not vacuous: a witness by its name, or one of CONTROLS."""
 
     spec: str
     name: str
 
 
 EVERY_ACTION = "every_action_can_happen"
+ASSUMPTIONS = "assumptions_can_hold"
+CONTROLS = {
+    EVERY_ACTION: "Every action can happen where all invariants hold.",
+    ASSUMPTIONS: "Under the assumptions of each theorem its goal can be false, and each helpful action can happen.",
+}
 
 
 class Checked(NamedTuple):
@@ -133,8 +140,10 @@ def _load(names: Iterable[str]) -> Loaded:
 
 
 def controls(spec: Specification) -> Iterator[Control]:
-    """Yield the control that every action can happen, then the witnesses."""
+    """Yield the control that every action can happen, that of the theorems, then the witnesses."""
     yield Control(spec.name, EVERY_ACTION)
+    if spec.theorems:
+        yield Control(spec.name, ASSUMPTIONS)
     yield from (Control(spec.name, name) for name in spec.witnesses)
 
 
@@ -151,6 +160,12 @@ def _wrong(spec: Specification, control: Control) -> str | None:
     if control.name == EVERY_ACTION:
         empty = list(empty_parts(spec, WITNESS_S))
         return f"cannot happen where all invariants hold: {', '.join(empty)}" if empty else None
+    if control.name == ASSUMPTIONS:
+        impossible = list(list_impossible(spec, WITNESS_S))
+        return f"the declared universes do not have {'; '.join(impossible)}" if impossible else None
     witness = spec.witnesses[control.name]
+    if witness.theorem:
+        lasso = find_lasso(spec, spec.theorems[witness.theorem], witness.script, WITNESS_S, misses=False)
+        return None if lasso is not None else f"no such run satisfies the assumptions of {witness.theorem}"
     found = run(spec, witness.script, witness.reaches, WITNESS_S)
     return None if found is not None else "no such run exists"

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.formulas import Expression, Quantified, Sort, Symbol
+from kubeproof.models.logic.formulas import Count, Expression, Quantified, Sort, Symbol
 from kubeproof.models.logic.rewriting import children, symbols_of
 
 
@@ -33,5 +33,7 @@ class Scope(NamedTuple):
 def _quantified(expression: Expression) -> Iterator[Sort]:
     if isinstance(expression, Quantified):
         yield from (variable.sort for variable in expression.variables)
+    if isinstance(expression, Count):
+        yield expression.member.sort
     for part in children(expression):
         yield from _quantified(part)

@@ -21,11 +21,13 @@ from kubeproof.models.logic.formulas import (
     ite,
     number,
 )
+from kubeproof.models.logic.liveness import ENABLED, Liveness, those
 from kubeproof.models.logic.specification import Release, Specification, Strength
 from kubeproof.models.logic.structures import Structure, View
 
 __all__ = [
     "ANY",
+    "ENABLED",
     "FALSE",
     "TRUE",
     "Action",
@@ -33,6 +35,7 @@ __all__ = [
     "Formula",
     "Function",
     "LanguageError",
+    "Liveness",
     "Real",
     "Relation",
     "Release",
@@ -45,4 +48,5 @@ __all__ = [
     "iff",
     "ite",
     "number",
+    "those",
 ]

@@ -39,7 +39,7 @@ class InSmallUniverses:
     def __init__(self, spec: Specification, universes: Sequence[Mapping[str, int]]) -> None:
         self._groundings = [(Grounding(spec, sizes, spec.examples), dict[str, Any]()) for sizes in universes]
 
-    def search(self, obligations: Sequence[Obligation], limit_s: float) -> Counterexample | None:
+    def search(self, obligations: Sequence[Obligation], limit_s: float, *, shrinks: bool = True) -> Counterexample | None:
         """Return a counterexample to one of several obligations with the same hypotheses, or None if there is none.
 
         The smallest universe is searched first. Raises TimeoutError if none was found but a search was not completed.
@@ -53,7 +53,7 @@ class InSmallUniverses:
                 late = error
                 continue
             if found is not None:
-                return found
+                return shrink(found) if shrinks else found
         if late is not None:
             raise late
         return None
@@ -92,11 +92,15 @@ def _free_choices(grounding: Grounding, obligations: Sequence[Obligation]) -> di
 
 
 def counterexample(obligation: Obligation, before: Structure, values: Mapping[Variable, Any]) -> Counterexample:
-    """Create a counterexample from a solver's model, after validating and shrinking it."""
+    """Create a counterexample from a solver's model, after validating it."""
     validate(obligation, before, values)
-    before = smaller(obligation, before, values)
     step = obligation.step
     return Counterexample(obligation, before, values, after(step, before, values) if step is not None else None)
+
+
+def shrink(found: Counterexample) -> Counterexample:
+    """Return the counterexample without the tuples that it does not need."""
+    return counterexample(found.obligation, smaller(found.obligation, found.before, found.values), found.values)
 
 
 def validate(obligation: Obligation, before: Structure, values: Mapping[Variable, Any]) -> None:

@@ -23,6 +23,7 @@ from kubeproof.models.logic.formulas import (
     Apply,
     Arithmetic,
     Choice,
+    Count,
     Element,
     Equal,
     Expression,
@@ -304,6 +305,8 @@ class _Compiler:
                 return self._arithmetic(term)
             case Choice():
                 return self._choice(term)
+            case Count():
+                return self._count(term)
         raise AssertionError(term)
 
     def _apply(self, term: Apply) -> Value:
@@ -345,6 +348,23 @@ class _Compiler:
             if not possibly(structure, frame) or other == yes(structure, frame):
                 return other
             return UNKNOWN
+
+        return run
+
+    def _count(self, term: Count) -> Value:
+        certainly = self.formula(term.body, True)
+        possibly = self.formula(term.body, False)
+        place = self._place(term.member)
+
+        def run(structure: Structure, frame: Frame) -> Any:
+            members = 0
+            for element in structure.universes[term.member.sort]:
+                frame[place] = element
+                if certainly(structure, frame):
+                    members += 1
+                elif not structure.is_known and possibly(structure, frame):
+                    return UNKNOWN
+            return members
 
         return run
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, ClassVar
 
@@ -42,7 +43,7 @@ class Formula(Expression):
         return Not(self)
 
     def __rshift__(self, other: Formula) -> Formula:
-        return disjunction(Not(_formula(self)), other)
+        return disjunction(Not(check_formula(self)), other)
 
     def __eq__(self, other: object) -> Any:
         raise LanguageError("formulas are not compared with == or !=: write iff(a, b)")
@@ -114,7 +115,8 @@ def check_sort(what: str, element: object, sort: Sort) -> None:
         raise LanguageError(f"{what}: expected sort {name_of(sort)}, got {name_of(element.sort)}")
 
 
-def _formula(value: object) -> Formula:
+def check_formula(value: object) -> Formula:
+    """Return the value if it is a formula, else raise LanguageError."""
     if not isinstance(value, Formula):
         raise LanguageError(f"expected a formula, got {value!r}; mind that & and | bind closer than == and <=")
     return value
@@ -180,7 +182,24 @@ class Choice(Element):
 
     def __init__(self, condition: Formula, yes: Element, no: Element) -> None:
         check_sort("ite", no, yes.sort)
-        self.condition, self.yes, self.no, self.sort = _formula(condition), yes, no, yes.sort
+        self.condition, self.yes, self.no, self.sort = check_formula(condition), yes, no, yes.sort
+
+
+class Count(Element):
+    """The number of values of `member` for which the body holds: a declared size, for these arguments.
+
+    If `is_next`, it is the size after a step, and the body says that in terms of the state before.
+    """
+
+    __slots__ = ("arguments", "body", "is_next", "member", "size")
+    sort = Real
+
+    def __init__(self, size: Size, arguments: tuple[Element, ...], member: Variable, body: Formula, is_next: bool) -> None:
+        self.size = size
+        self.arguments = arguments
+        self.member = member
+        self.body = body
+        self.is_next = is_next
 
 
 # ---- formulas
@@ -217,7 +236,7 @@ class Not(Formula):
     __slots__ = ("part",)
 
     def __init__(self, part: Formula) -> None:
-        self.part = _formula(part)
+        self.part = check_formula(part)
 
 
 class And(Formula):
@@ -240,7 +259,7 @@ class Quantified(Formula):
     __slots__ = ("body", "universal", "variables")
 
     def __init__(self, universal: bool, variables: tuple[Variable, ...], body: Formula) -> None:
-        self.universal, self.variables, self.body = universal, variables, _formula(body)
+        self.universal, self.variables, self.body = universal, variables, check_formula(body)
 
 
 TRUE: Formula = And(())
@@ -259,7 +278,7 @@ def disjunction(*parts: Formula) -> Formula:
 
 def _joined(kind: type[And] | type[Or], parts: Sequence[Formula]) -> Formula:
     flat: list[Formula] = []
-    for part in map(_formula, parts):
+    for part in map(check_formula, parts):
         flat += part.parts if isinstance(part, kind) else [part]
     return flat[0] if len(flat) == 1 else kind(tuple(flat))
 
@@ -348,13 +367,27 @@ class Relation(Symbol):
 
 
 class Function(Symbol):
-    """A function with one value, of sort `result`, for each tuple of arguments."""
+    """A function with one value, of sort `result`, for each tuple of arguments. If `whole`, its values are whole numbers."""
 
-    __slots__ = ("result",)
+    __slots__ = ("result", "whole")
 
-    def __init__(self, name: str, sorts: tuple[Sort, ...], result: Sort, *, rigid: bool, ghost: bool, says: str) -> None:
+    def __init__(
+        self, name: str, sorts: tuple[Sort, ...], result: Sort, *, rigid: bool, ghost: bool, says: str, whole: bool = False
+    ) -> None:
         super().__init__(name, sorts, rigid=rigid, ghost=ghost, says=says)
         self.result = result
+        self.whole = whole
 
     def __call__(self, *arguments: Any) -> Any:
         return Apply(self, self._arguments(arguments))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Size:
+    """The definition of a size: for each value of the parameters, the number of values of `member` for which the body holds."""
+
+    name: str
+    parameters: tuple[Variable, ...]
+    member: Variable
+    body: Formula
+    says: str

@@ -20,6 +20,7 @@ from kubeproof.models.logic.formulas import (
     Apply,
     Arithmetic,
     Choice,
+    Count,
     Equal,
     Expression,
     Formula,
@@ -75,7 +76,7 @@ class Grounding:
         self._free: dict[Quantified, tuple[Variable, ...]] = {}
         self._written: dict[tuple[Any, ...], Condition] = {}
         self._conditions: list[Condition] = []
-        self._uses_reals = Real in spec.sorts
+        self._uses_reals = Real in spec.sorts or bool(spec.sizes)
 
     # ---- conditions
 
@@ -118,6 +119,10 @@ class Grounding:
     def step(self, action: Action, values: Values, state: int) -> None:
         """Assume that the action leads from this state to the next one."""
         self.assume(self.formula(action.guard(), values, state))
+        self.apply(action, values, state)
+
+    def apply(self, action: Action, values: Values, state: int) -> None:
+        """Define the next state by the updates of the action, whether or not it is enabled."""
         for symbol in self.spec.symbols:
             update = action.updates.get(symbol)
             self._since[symbol, state + 1] = self._since.get((symbol, state), 0) if update is None else state + 1
@@ -129,6 +134,11 @@ class Grounding:
         for place in self._places(symbol):
             here = {**values, **{each: [(at, True)] for each, at in zip(update.parameters, place, strict=True)}}
             self._atoms[symbol, place, state + 1] = self._expression(update.body, here, state)
+
+    def is_same(self, symbol: Symbol, one: int, other: int) -> Condition:
+        """Return the condition that the symbol has the same values in two states."""
+        pairs = ((self._atom(symbol, at, one), self._atom(symbol, at, other)) for at in self._places(symbol))
+        return _and(_agree(left, right) for left, right in pairs if left is not right)
 
     # ---- reading the model
 
@@ -178,6 +188,8 @@ class Grounding:
         assert isinstance(symbol, Function)
         if symbol in self._numbers:
             return _number(self._numbers[symbol])
+        if symbol.whole:
+            return z3.ToReal(z3.Int(name))
         return z3.Real(name) if symbol.result is Real else self._one_of(name, symbol.result)
 
     def _expression(self, expression: Expression, values: Values, state: int) -> Any:
@@ -209,6 +221,9 @@ class Grounding:
                     (_not(condition), self._term(term.no, values, state)),
                 ]
                 return _merged(term.sort, options)
+            case Count():
+                members = ({**values, term.member: [(element, True)]} for element in self.universes[term.member.sort])
+                return z3.Sum([z3.If(self._formula(term.body, each, state), z3.RealVal(1), z3.RealVal(0)) for each in members])
             case Apply():
                 arguments = self._combinations(term.arguments, values, state)
                 return _merged(term.sort, [(condition, self._atom(term.symbol, at, state)) for at, condition in arguments])
@@ -267,6 +282,13 @@ class Grounding:
 def _element(cases: Any) -> Any | None:
     """Return the element of a value with a single case, else None."""
     return cases[0][0] if isinstance(cases, list) and len(cases) == 1 else None
+
+
+def _agree(left: Any, right: Any) -> Condition:
+    """Return the condition that two conditions, two Cases or two reals are equal."""
+    if isinstance(left, list):
+        return either(_and([one, other]) for (a, one), (b, other) in product(left, right) if a == b)
+    return left == right
 
 
 def _merged(sort: Sort, options: list[tuple[Condition, Any]]) -> Any:

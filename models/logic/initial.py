@@ -11,6 +11,7 @@ from kubeproof.models.logic.evaluator import evaluate, solutions, value
 from kubeproof.models.logic.formulas import (
     And,
     Apply,
+    Count,
     Element,
     Expression,
     Formula,
@@ -99,7 +100,7 @@ def _atoms(expression: Expression) -> Iterator[Expression]:
     """Yield the atoms and terms outside of quantifiers whose symbols are not rigid."""
     if isinstance(expression, Holds | Apply) and not expression.symbol.rigid:
         yield expression
-    if not isinstance(expression, Quantified):
+    if not isinstance(expression, Quantified | Count):
         for part in children(expression):
             if isinstance(part, Formula | Element):
                 yield from _atoms(part)

@@ -18,6 +18,7 @@ from kubeproof.models.logic import z3_terms
 from kubeproof.models.logic.clauses import clauses
 from kubeproof.models.logic.formulas import (
     Apply,
+    Count,
     Expression,
     Formula,
     Function,
@@ -118,7 +119,7 @@ def pattern(formula: Quantified, most: int) -> tuple[list[Expression], list[Vari
     atoms = {each: free_variables(each).intersection(formula.variables) for each in _atoms(formula.body)}
     chosen: list[Expression] = []
     rest = set(formula.variables)
-    for atom, variables in sorted(atoms.items(), key=lambda each: (-len(each[1]), isinstance(each[0], Apply))):
+    for atom, variables in sorted(atoms.items(), key=lambda each: (-len(each[1]), not isinstance(each[0], Holds))):
         if variables & rest and len(chosen) < most:
             chosen.append(atom)
             rest -= variables
@@ -129,9 +130,9 @@ def pattern(formula: Quantified, most: int) -> tuple[list[Expression], list[Vari
 
 def _atoms(expression: Expression) -> Iterator[Expression]:
     """Yield the relations and functions outside of inner quantifiers that may be in a pattern."""
-    if isinstance(expression, Holds | Apply) and expression.arguments and all(map(_is_plain, expression.arguments)):
+    if isinstance(expression, Holds | Apply | Count) and expression.arguments and all(map(_is_plain, expression.arguments)):
         yield expression
-    if not isinstance(expression, Quantified):
+    if not isinstance(expression, Quantified | Count):
         for each in children(expression):
             yield from _atoms(each)
 

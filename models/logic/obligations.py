@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from kubeproof.models.logic import finiteness, rankings
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Formula, Variable
-from kubeproof.models.logic.rewriting import symbols_of
+from kubeproof.models.logic.rewriting import has_count, symbols_of
 from kubeproof.models.logic.specification import Kind, Lemma, Property, Specification
 from kubeproof.models.logic.text import digest
+from kubeproof.models.logic.theorems import Theorem
 
 INITIALLY = "initially"
 """Replaces the name of an action: the property holds in the initial states."""
@@ -19,18 +21,21 @@ AXIOM = "axiom"
 """Replaces the name of an action: an axiom is justified."""
 LEMMA = "lemma "
 """Precedes the name of a lemma, in place of a property: the lemma holds wherever the action is enabled."""
+FINITENESS = "finiteness"
+"""Replaces the name of a property: the sets that are counted or ranked are finite."""
 
 
 def is_closed(hypothesis: str) -> bool:
     """Whether a hypothesis of this name has no free variables, so that it is the same in every obligation."""
-    return not hypothesis.startswith(("guard ", LEMMA))
+    return not hypothesis.startswith(("guard ", "given ", LEMMA))
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Obligation:
     """A proof obligation: the named hypotheses imply the goal, for all values of the variables.
 
-    `action` is the name of an action, or INITIALLY, FOLLOWS or AXIOM. `target` names the property, lemma or axiom.
+    `action` is the name of an action, INITIALLY, FOLLOWS or AXIOM, or the name of a premise. `target` names the property,
+    theorem, lemma or axiom.
     """
 
     action: str
@@ -55,6 +60,29 @@ class Obligation:
 def obligation(spec: Specification, name: str) -> Obligation:
     """Return the obligation with the name "action: target"."""
     action, _, target = name.partition(": ")
+    if target == FINITENESS or target in spec.theorems:
+        return Obligation(action, target, *_list_premises(spec, target)[action]())
+    return _add_sizes(spec, _of_safety(spec, action, target))
+
+
+def _list_premises(spec: Specification, target: str) -> finiteness.Premises:
+    if target == FINITENESS:
+        return finiteness.list_premises(spec)
+    return rankings.list_premises(spec, spec.theorems[target])
+
+
+def _add_sizes(spec: Specification, plain: Obligation) -> Obligation:
+    """Add what is true of sizes. They slow a proof down, so that of a step gets them only if its goal or a guard counts."""
+    if not spec.sizes or plain.is_hypothesis or plain.action == AXIOM:
+        return plain
+    if plain.step is None:
+        return replace(plain, hypotheses=plain.hypotheses | finiteness.size_facts(spec))
+    if not has_count(plain.goal) and not has_count(plain.step.guard()):
+        return plain
+    return replace(plain, hypotheses=plain.hypotheses | finiteness.size_facts(spec) | finiteness.step_facts(spec, plain.step))
+
+
+def _of_safety(spec: Specification, action: str, target: str) -> Obligation:
     if action == AXIOM:
         shown_by = spec.axioms[target].shown_by
         assert shown_by is not None
@@ -110,10 +138,12 @@ def assumed_by(spec: Specification, target: Property) -> list[Property]:
     return [each for each in spec.invariants() if each.layer <= target.layer]
 
 
-def rests_on(spec: Specification, target: Property) -> list[Property]:
+def rests_on(spec: Specification, target: Property | Theorem) -> list[Property]:
     """Return all properties on which a proof depends: the property itself, its assumptions, and theirs in turn."""
     found: dict[str, Property] = {}
-    todo = [target]
+    todo = [target] if isinstance(target, Property) else []
+    if _needs_finiteness(spec, target):
+        todo += spec.invariants()
     while todo:
         each = todo.pop()
         if each.name not in found:
@@ -124,17 +154,32 @@ def rests_on(spec: Specification, target: Property) -> list[Property]:
     return [each for each in spec.properties.values() if each.name in found]
 
 
-def names_below(spec: Specification, target: Property) -> list[str]:
+def _needs_finiteness(spec: Specification, target: Property | Theorem) -> bool:
+    return isinstance(target, Theorem) or bool(spec.sizes)
+
+
+def names_below(spec: Specification, target: Property | Theorem) -> list[str]:
     """Return the names of all obligations on which the property depends."""
     properties = rests_on(spec, target)
     lemmas = lemma_names(spec) if any(each.kind is not Kind.COROLLARY for each in properties) else []
-    return [*axiom_names(spec), *lemmas, *(name for each in properties for name in names_for(spec, each))]
+    names = [*axiom_names(spec), *lemmas, *(name for each in properties for name in names_for(spec, each))]
+    if _needs_finiteness(spec, target):
+        names += premise_names(spec, FINITENESS)
+    if isinstance(target, Theorem):
+        names += [name for each in (*target.lemmas, target) for name in premise_names(spec, each.name)]
+    return names
 
 
 def all_names(spec: Specification) -> list[str]:
     """Return the names of all obligations of the specification."""
     properties = (name for each in spec.properties.values() for name in names_for(spec, each))
-    return [*axiom_names(spec), *lemma_names(spec), *properties]
+    premises = (name for target in (FINITENESS, *spec.theorems) for name in premise_names(spec, target))
+    return [*axiom_names(spec), *lemma_names(spec), *properties, *premises]
+
+
+def premise_names(spec: Specification, target: str) -> list[str]:
+    """Return the names of the obligations of a single theorem, or of FINITENESS."""
+    return [f"{premise}: {target}" for premise in _list_premises(spec, target)]
 
 
 def names_for(spec: Specification, target: Property) -> Iterator[str]:

@@ -7,10 +7,12 @@ from typing import Any
 
 from kubeproof.models.logic.counterexamples import Counterexample
 from kubeproof.models.logic.formulas import Function, Relation
-from kubeproof.models.logic.obligations import FOLLOWS, INITIALLY
+from kubeproof.models.logic.lassos import Lasso, list_growing
+from kubeproof.models.logic.obligations import FINITENESS, FOLLOWS, INITIALLY
 from kubeproof.models.logic.satisfiable import Run
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure, View
+from kubeproof.models.logic.theorems import Shape, Theorem
 
 
 def picture(spec: Specification, found: Counterexample) -> list[str]:
@@ -19,12 +21,14 @@ def picture(spec: Specification, found: Counterexample) -> list[str]:
     lines = ["before:", *_drawn(spec, found.before)]
     if found.after is not None and obligation.step is not None:
         own = len(obligation.step.parameters)
-        lines += [f"{obligation.action}({_arguments(found, slice(own))})", "after:", *_drawn(spec, found.after)]
+        lines += [f"{obligation.step.name}({_arguments(found, slice(own))})", "after:", *_drawn(spec, found.after)]
         lines += [f"  {change}" for change in changes(spec, found.before, found.after)]
         of = _arguments(found, slice(own, None))
     else:
         of = _arguments(found, slice(None))
     how = {INITIALLY: "does not hold initially", FOLLOWS: "does not follow"}.get(obligation.action, "is broken")
+    if obligation.target == FINITENESS or obligation.target in spec.theorems:
+        how = f"lacks the premise `{obligation.action}`"
     return [*lines, f"{obligation.target} {how}{' for ' if of else ''}{of}"]
 
 
@@ -35,6 +39,25 @@ def run_picture(spec: Specification, run: Run) -> list[str]:
         for number, step in enumerate(run.steps, start=1)
     ]
     return [*lines, "in the end:", *_drawn(spec, run.steps[-1].state if run.steps else run.initial)]
+
+
+def describe_lasso(spec: Specification, theorem: Theorem, lasso: Lasso) -> list[str]:
+    """Describe a run that misses the goal of a theorem: the stem, the state that it reaches, and the cycle."""
+    steps = []
+    for number, step in enumerate(lasso.run.steps, start=1):
+        arguments = ", ".join(f"{each.name}={element}" for each, element in step.arguments.items())
+        sentence = spec.actions[step.action].says.partition(". ")[0].removesuffix(".")
+        steps.append(f"{number}. {step.action}({arguments})" + (f": {sentence}." if sentence else ""))
+    lines = [*steps[: lasso.stem], "now:", *_drawn(spec, lasso.run.states[lasso.stem])]
+    if steps[lasso.stem :]:
+        lines += ["then again and again, which is fair to every action:", *steps[lasso.stem :]]
+    else:
+        lines.append("then nothing happens any more, because no fair action is enabled")
+    if growing := list_growing(lasso):
+        lines.append(f"each round changes only {', '.join(each.name for each in growing)}, always by the same amount")
+    how = "is never reached" if theorem.shape is Shape.LEADS_TO else "never holds permanently"
+    values = ", ".join(f"{each.name}={element}" for each, element in lasso.values.items())
+    return [*lines, f"the goal of {theorem.name} {how}" + (f" for {values}" if values else "")]
 
 
 def changes(spec: Specification, before: Structure, after: Structure) -> Iterator[str]:

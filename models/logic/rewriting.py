@@ -10,17 +10,21 @@ from kubeproof.models.logic.formulas import (
     Apply,
     Arithmetic,
     Choice,
+    Count,
     Element,
     Equal,
     Expression,
     Formula,
     Holds,
+    LanguageError,
     LessOrEqual,
     Not,
     Or,
     Quantified,
+    Size,
     Symbol,
     Variable,
+    check_sort,
 )
 
 
@@ -49,6 +53,8 @@ def children(expression: Expression) -> tuple[Expression, ...]:
             return (expression.condition, expression.yes, expression.no)
         case Quantified():
             return (expression.body,)
+        case Count():
+            return (*expression.arguments, expression.body)
     return ()
 
 
@@ -67,6 +73,8 @@ def with_children(expression: Expression, parts: tuple[Any, ...]) -> Any:
             return type(expression)(parts)
         case Quantified():
             return Quantified(expression.universal, expression.variables, *parts)
+        case Count():
+            return Count(expression.size, parts[:-1], expression.member, parts[-1], expression.is_next)
     return expression
 
 
@@ -83,6 +91,8 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
             fresh = tuple(Variable(each.name, each.sort) for each in expression.variables)
             inner = {**variables, **dict(zip(expression.variables, fresh, strict=True))}
             return Quantified(expression.universal, fresh, substitute(expression.body, inner, updates))
+        case Count():
+            return _substitute_in_count(expression, variables, updates)
         case Apply() | Holds():
             arguments = tuple(substitute(each, variables, updates) for each in expression.arguments)
             update = updates.get(expression.symbol)
@@ -92,11 +102,38 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
     return with_children(expression, tuple(substitute(each, variables, updates) for each in children(expression)))
 
 
+def _substitute_in_count(term: Count, variables: Mapping[Variable, Element], updates: Updates) -> Count:
+    changes = bool(updates) and not updates.keys().isdisjoint(symbols_of(term.size.body))
+    if changes and term.is_next:
+        raise LanguageError(f"{term.size.name}: a formula cannot look two steps ahead")
+    member = Variable(term.member.name, term.member.sort)
+    arguments = tuple(substitute(each, variables, updates) for each in term.arguments)
+    body = substitute(term.body, {**variables, term.member: member}, updates)
+    return Count(term.size, arguments, member, body, term.is_next or changes)
+
+
+def count(size: Size, arguments: tuple[Element, ...]) -> Any:
+    """Return the size for these arguments, as a term."""
+    if len(arguments) != len(size.parameters):
+        raise LanguageError(f"{size.name} wants {len(size.parameters)} arguments, got {len(arguments)}")
+    for argument, parameter in zip(arguments, size.parameters, strict=True):
+        check_sort(f"argument of {size.name}", argument, parameter.sort)
+    general = Count(size, size.parameters, size.member, size.body, is_next=False)
+    return substitute(general, dict(zip(size.parameters, arguments, strict=True)))
+
+
+def has_count(expression: Expression) -> bool:
+    """Whether the expression mentions a size."""
+    return isinstance(expression, Count) or any(map(has_count, children(expression)))
+
+
 def free_variables(expression: Expression) -> frozenset[Variable]:
     """Return the variables that no quantifier inside the expression binds."""
     if isinstance(expression, Variable):
         return frozenset([expression])
     inner = frozenset[Variable]().union(*map(free_variables, children(expression)))
+    if isinstance(expression, Count):
+        return inner - {expression.member}
     return inner - frozenset(expression.variables) if isinstance(expression, Quantified) else inner
 
 
@@ -111,3 +148,8 @@ def symbols_of(expression: Expression) -> Iterator[Symbol]:
 def closed(variables: tuple[Variable, ...], body: Formula) -> Formula:
     """Return the body, universally quantified over the variables."""
     return Quantified(True, variables, body) if variables else body
+
+
+def for_some(variables: tuple[Variable, ...], body: Formula) -> Formula:
+    """Return the body, existentially quantified over the variables."""
+    return Quantified(False, variables, body) if variables else body

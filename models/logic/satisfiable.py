@@ -5,7 +5,7 @@ Contradictory hypotheses prove everything; these checks detect them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -64,6 +64,11 @@ class Run:
     initial: Structure
     steps: tuple[Step, ...]
 
+    @property
+    def states(self) -> list[Structure]:
+        """The first state, and the state after each step."""
+        return [self.initial, *(step.state for step in self.steps)]
+
 
 def violation(spec: Specification, script: Script, broken: Property, limit_s: float) -> Run | None:
     """Return a run of the script that violates a property, a step property in its last step. Raises TimeoutError."""
@@ -97,18 +102,19 @@ def run(spec: Specification, script: Script, reaches: Formula, limit_s: float, *
     if model is None:
         return None
     arguments = [{each: grounding.chosen(model, cases) for each, cases in values.items()} for values in chosen]
-    found = _replayed(spec, script, grounding.structure(model, 0), arguments)
-    *before, final = (found.initial, *(step.state for step in found.steps))
+    names = [name for name, _ in script.calls()]
+    found = replay(spec, grounding.structure(model, 0), zip(names, arguments, strict=True))
+    *before, final = found.states
     reached = evaluate(reaches, before[-1], arguments[-1]) if of_last_step else evaluate(reaches, final)
     if not (reached and evaluate(script.ends, final)):
         raise ReadersDisagree(f"{spec.name}: the evaluator does not find that the run reaches its goal")
     return found
 
 
-def _replayed(spec: Specification, script: Script, initial: Structure, arguments: list[dict[Variable, Any]]) -> Run:
+def replay(spec: Specification, initial: Structure, calls: Iterable[tuple[str, Mapping[Variable, Any]]]) -> Run:
     """Replay the run with the evaluator alone, which checks the guards. Raises ReadersDisagree."""
     state, steps = initial, []
-    for (name, _), values in zip(script.calls(), arguments, strict=True):
+    for name, values in calls:
         action = spec.actions[name]
         failed = [guard for guard, holds in enabled(action, state, values).items() if not holds]
         if failed:

@@ -17,14 +17,18 @@ from kubeproof.models.logic.formulas import (
     LanguageError,
     Real,
     Relation,
+    Size,
     Sort,
     Symbol,
     Variable,
+    check_formula,
     forall,
     name_of,
+    variables_of,
 )
-from kubeproof.models.logic.rewriting import Updates, closed, substitute, symbols_of
+from kubeproof.models.logic.rewriting import Updates, closed, count, free_variables, has_count, substitute, symbols_of
 from kubeproof.models.logic.structures import View
+from kubeproof.models.logic.theorems import Theorem
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -131,26 +135,34 @@ Steps = Sequence[str | tuple[str, Mapping[str, int]]]
 
 @dataclass(frozen=True, slots=True)
 class Script:
-    """A sequence of actions in universes of these sizes, where `given` holds at the start and `ends` at the end."""
+    """A sequence of actions in universes of these sizes, where `given` holds at the start and `ends` at the end.
+
+    For a theorem of liveness the steps of `cycle` follow, again and again. Without any, the run stays in its last state.
+    """
 
     steps: Steps
     sizes: Mapping[str, int]
     given: Formula = TRUE
     ends: Formula = TRUE
+    cycle: Steps = ()
 
     def calls(self) -> list[tuple[str, Mapping[str, int]]]:
         """Return each action with its fixed parameters."""
-        return [(step, {}) if isinstance(step, str) else step for step in self.steps]
+        return [(step, {}) if isinstance(step, str) else step for step in (*self.steps, *self.cycle)]
 
 
 @dataclass(frozen=True, slots=True)
 class Witness:
-    """A proof that something can happen: a run of the script after which `reaches` holds."""
+    """A proof that something can happen: a run of the script after which `reaches` holds.
+
+    With a `theorem`, it is an infinite run that satisfies the theorem's assumptions, and has to wait for its goal.
+    """
 
     name: str
     sentence: str
     script: Script
     reaches: Formula
+    theorem: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +171,8 @@ class Mutant:
 
     It lacks some guards ("action.guard"), or has other axioms or actions. With a script, a run from an initial state must
     violate the property. Without one, a step from a state where all invariants hold must do so.
+
+    If `breaks` is a theorem, the script is a lasso. Without one, a premise must fail, which refutes only the proof.
     """
 
     name: str
@@ -207,6 +221,12 @@ class Specification:
     redundant: dict[str, str] = field(default_factory=dict)
     """Guards ("action.guard") that are redundant for safety, each with the reason why it is kept."""
     pictures: dict[Sort, Callable[[View, object], str]] = field(default_factory=dict)
+    sizes: dict[str, Size] = field(default_factory=dict)
+    finite_sorts: set[Sort] = field(default_factory=set)
+    used: dict[Sort, Callable[[Any], Formula]] = field(default_factory=dict)
+    """For sorts that may be infinite, the condition that an element is in use."""
+    theorems: dict[str, Theorem] = field(default_factory=dict)
+    """The properties of liveness, which `Liveness` declares."""
 
     def __post_init__(self) -> None:
         for sizes in self.universes:
@@ -235,8 +255,41 @@ class Specification:
         """Declare a rigid constant; returns the term."""
         return self.function(name, to=sort, rigid=True, says=says)()
 
+    def natural(self, name: str, says: str = "") -> Any:
+        """Declare a rigid constant that is a whole number and not negative; returns the term."""
+        term = self._declare(Function(name, (), Real, rigid=True, ghost=False, says=says, whole=True))()
+        self.axiom(f"{name}_is_natural", term >= 0, "it is a count")
+        return term
+
+    def size(self, name: str, *sorts_and_body: Any, says: str = "") -> Callable[..., Any]:
+        """Declare the number of values of the last variable for which the body holds, as a function of the other variables.
+
+        The set must be finite: see `finite` and `in_use`.
+        """
+        *sorts, body = sorts_and_body
+        variables = variables_of(body, sorts)
+        formula = check_formula(body(*variables))
+        if name in self.sizes or any(name == each.name for each in self.symbols):
+            raise LanguageError(f"{self.name} declares {name} twice")
+        if not variables or has_count(formula) or not free_variables(formula) <= frozenset(variables):
+            raise LanguageError(f"{name} counts its last variable, by a formula without sizes and without other variables")
+        size = self.sizes[name] = Size(name, variables[:-1], variables[-1], formula, says)
+        return lambda *arguments: count(size, arguments)
+
+    def finite(self, *sorts: Sort) -> None:
+        """Assume that these sorts have finitely many elements, however many."""
+        self._known_sorts(map(name_of, sorts))
+        if Real in sorts:
+            raise LanguageError("there are infinitely many reals")
+        self.finite_sorts.update(sorts)
+
+    def in_use(self, sort: Sort, condition: Callable[[Any], Formula]) -> None:
+        """Declare which elements are in use. It is proven that none is initially, and that a step adds only its parameters."""
+        self._known_sorts([name_of(sort)])
+        self.used[sort] = condition
+
     def _declare(self, symbol: Any) -> Any:
-        if any(symbol.name == each.name for each in self.symbols):
+        if symbol.name in self.sizes or any(symbol.name == each.name for each in self.symbols):
             raise LanguageError(f"{self.name} declares {symbol.name} twice")
         for sort in (*symbol.sorts, *([symbol.result] if isinstance(symbol, Function) else [])):
             if not any(sort is each for each in self.sorts):
@@ -306,7 +359,7 @@ class Specification:
 
         def declare(body: F) -> F:
             name = body.__name__
-            if name in self.properties:
+            if name in self.properties or name in self.theorems:
                 raise LanguageError(f"{self.name} declares the property {name} twice")
             variables = annotated_variables(body, besides="after" if kind is Kind.STEP else None)
             made = body(*variables) if kind is not Kind.STEP else body
@@ -366,6 +419,13 @@ class Specification:
         self._check_script(script)
         self.witnesses[name] = Witness(name, sentence, script, reaches)
 
+    def admits(self, name: str, sentence: str, script: Script, theorem: str) -> None:
+        """Declare an infinite run that satisfies the assumptions of a theorem, and does not have its goal from the start."""
+        if theorem not in self.theorems:
+            raise LanguageError(f"{self.name} has no theorem {theorem}")
+        self._check_script(script)
+        self.witnesses[name] = Witness(name, sentence, script, TRUE, theorem)
+
     def _check_script(self, script: Script) -> None:
         self._known_sorts(script.sizes)
         for action, fixed in script.calls():
@@ -378,9 +438,7 @@ class Specification:
                 raise LanguageError(f"{self.name} has no sort {name}; it has {', '.join(known)}")
 
     def _known_parameters(self, action: str, names: Iterable[str]) -> None:
-        if action not in self.actions:
-            raise LanguageError(f"{self.name} has no action {action}")
-        known = {each.name for each in self.actions[action].parameters}
+        known = {each.name for each in self.find_action(action).parameters}
         if not set(names) <= known:
             raise LanguageError(f"{action} has no parameters {', '.join(sorted(set(names) - known))}")
 
@@ -396,9 +454,11 @@ class Specification:
         script: Script | None = None,
     ) -> None:
         """Declare an incorrect protocol. Its `actions` and `axioms` replace those of the same name, or are added."""
-        if breaks not in self.properties:
+        if breaks not in self.properties and breaks not in self.theorems:
             raise LanguageError(f"mutant {name} breaks {breaks}, which {self.name} does not declare")
-        if self.properties[breaks].kind is Kind.COROLLARY and script is None:
+        if script is not None and script.cycle and breaks not in self.theorems:
+            raise LanguageError(f"mutant {name} has a cycle, but {breaks} is no theorem of liveness")
+        if breaks in self.properties and self.properties[breaks].kind is Kind.COROLLARY and script is None:
             raise LanguageError(f"mutant {name} breaks {breaks}, which follows from others: give a script, or an invariant")
         for guard in without:
             self.guard(guard)
@@ -444,6 +504,12 @@ class Specification:
         self.redundant[guard] = because
 
     # ---- access to declarations
+
+    def find_action(self, name: str) -> Action:
+        """Return the action with this name."""
+        if name not in self.actions:
+            raise LanguageError(f"{self.name} has no action {name}")
+        return self.actions[name]
 
     def guard(self, name: str) -> Formula:
         """Return the guard with the name "action.guard"."""

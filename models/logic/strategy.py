@@ -73,7 +73,7 @@ def _within(distance: int, each: Obligation) -> tuple[str, ...]:
 
 
 def _is_guard(hypothesis: str) -> bool:
-    return hypothesis.startswith("guard ")
+    return hypothesis.startswith(("guard ", "given "))
 
 
 @lru_cache(maxsize=1000)  # hypotheses occur in many obligations

@@ -14,8 +14,9 @@ from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniver
 from kubeproof.models.logic.forbidden import explain_refusal
 from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.hints import Hints
-from kubeproof.models.logic.obligations import Obligation, obligation
-from kubeproof.models.logic.pictures import picture, run_picture
+from kubeproof.models.logic.lassos import find_lasso
+from kubeproof.models.logic.obligations import Obligation, names_below, obligation
+from kubeproof.models.logic.pictures import describe_lasso, picture, run_picture
 from kubeproof.models.logic.satisfiable import run, violation
 from kubeproof.models.logic.specification import Kind, Mutant, Script, Specification
 from kubeproof.models.logic.strategy import Strategy
@@ -74,6 +75,10 @@ class Breaker:
         begun = time.perf_counter()
         spec = self.specs[change.spec]
         mutant = spec.mutants.get(change.mutant)
+        if mutant is not None and mutant.breaks in spec.theorems:
+            status, lines, problem = self._miss_goal(spec, mutant)
+            breaks = mutant.breaks if lines and not problem else None
+            return Finding(change, status, time.perf_counter() - begun, breaks, tuple(lines), problem)
         if mutant is not None and mutant.script is not None:
             return self._run(spec, mutant, mutant.script, change)
         if mutant is not None:
@@ -109,6 +114,35 @@ class Breaker:
         if mutant.forbidden:
             lines.append(explain_refusal(spec, found))
         return Finding(change, Status.REFUTED, seconds, mutant.breaks, tuple(lines))
+
+    def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
+        """Return the status of a theorem in the mutated protocol, the picture, and what is wrong with the mutant."""
+        wrong = spec.mutated(mutant)
+        theorem = spec.theorems[mutant.breaks]
+        if mutant.script is None:
+            return self._fail_premise(wrong, names_below(wrong, theorem))
+        try:
+            found = find_lasso(wrong, theorem, mutant.script, RUN_S)
+            allowed = find_lasso(spec, theorem, mutant.script, RUN_S) if mutant.forbidden else None
+        except TimeoutError as late:
+            return Status.UNKNOWN, [], str(late)
+        if allowed is not None:
+            return Status.UNKNOWN, describe_lasso(spec, theorem, allowed), f"{spec.name} allows this run"
+        if found is None:
+            return Status.UNKNOWN, [], "the script is no fair lasso that misses the goal: correct it"
+        return Status.REFUTED, describe_lasso(wrong, theorem, found), ""
+
+    def _fail_premise(self, wrong: Specification, names: list[str]) -> tuple[Status, list[str], str]:
+        """A counterexample to a premise refutes the proof, so the theorem is unknown."""
+        strategy = Strategy(self.hints.get(wrong.name, Hints()))
+        status = Status.PROVED
+        for name in names:
+            each = obligation(wrong, name)
+            if not each.is_hypothesis and strategy.first(each).status is not Status.PROVED:
+                status = Status.UNKNOWN
+                if (found := self._search(wrong, [name])) is not None:
+                    return status, picture(wrong, found), ""
+        return status, [], ""
 
     def _judge_guard(self, spec: Specification, change: Change) -> tuple[Status, Counterexample | None]:
         guard = change.mutant.removeprefix(WITHOUT)

@@ -9,6 +9,7 @@ from kubeproof.models.logic.formulas import (
     Apply,
     Arithmetic,
     Choice,
+    Count,
     Equal,
     Expression,
     Holds,
@@ -44,6 +45,10 @@ def _written(expression: Expression) -> tuple[str, int]:
         case Apply() | Holds():
             arguments = ", ".join(map(text, expression.arguments))
             return f"{expression.symbol.name}({arguments})" if arguments else expression.symbol.name, _ATOM
+        case Count():
+            name = expression.size.name + ("'" if expression.is_next else "")
+            arguments = ", ".join(map(text, expression.arguments))
+            return f"{name}({arguments})" if arguments else name, _ATOM
         case Arithmetic():
             return f"{_in(expression.left, _SUM)} {expression.operator} {_in(expression.right, _ATOM)}", _SUM
         case Choice():

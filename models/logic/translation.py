@@ -14,6 +14,7 @@ from kubeproof.models.logic.formulas import (
     Apply,
     Arithmetic,
     Choice,
+    Count,
     Equal,
     Expression,
     Function,
@@ -24,7 +25,6 @@ from kubeproof.models.logic.formulas import (
     Or,
     Quantified,
     Real,
-    Relation,
     Sort,
     Symbol,
     Variable,
@@ -70,6 +70,8 @@ class Translator:
                 arguments = [self.expression(each, values) for each in expression.arguments]
                 made = z3_terms.holds if isinstance(expression, Holds) else z3_terms.apply
                 return made(self._symbol(expression.symbol), arguments)
+            case Count():
+                return z3_terms.apply(self._size(expression), [self.expression(each, values) for each in expression.arguments])
             case Equal():
                 return z3_terms.equality(self.expression(expression.left, values), self.expression(expression.right, values))
             case LessOrEqual():
@@ -100,9 +102,18 @@ class Translator:
 
     def _symbol(self, symbol: Symbol) -> Any:
         if symbol not in self._symbols:
-            result = z3.BoolSort() if isinstance(symbol, Relation) else self.sort(_result(symbol))
-            self._symbols[symbol] = z3.Function(symbol.name, *map(self.sort, symbol.sorts), result)
+            self._symbols[symbol] = z3.Function(symbol.name, *map(self.sort, symbol.sorts), self._result(symbol))
         return self._symbols[symbol]
+
+    def _result(self, symbol: Symbol) -> Any:
+        if not isinstance(symbol, Function):
+            return z3.BoolSort()
+        return z3.IntSort() if symbol.whole else self.sort(symbol.result)
+
+    def _size(self, term: Count) -> Any:
+        """Return the function that stands for a size. One suffices for the next state, as an obligation has one step."""
+        name = f"{term.size.name}!next" if term.is_next else term.size.name
+        return z3.Function(name, *(self.sort(each.sort) for each in term.size.parameters), z3.IntSort())
 
     def _order(self, sort: Sort) -> Any:
         if sort not in self._orders:
@@ -117,9 +128,7 @@ def _joined(kind: Callable[[list[Any]], Any], parts: list[Any], *, empty: bool) 
 
 
 def _number(value: Fraction) -> Any:
+    # Arithmetic on sizes stays within the integers. Next to a real, Z3 converts an integer.
+    if value.denominator == 1:
+        return z3.IntVal(value.numerator)
     return z3.RealVal(f"{value.numerator}/{value.denominator}")
-
-
-def _result(symbol: Symbol) -> Sort:
-    assert isinstance(symbol, Function)
-    return symbol.result

@@ -66,7 +66,7 @@ def quantified(universal: bool, constants: Sequence[Made], body: Made, pattern: 
 
 
 def _term(ast: Any, sort: Any) -> Made:
-    return (z3.ArithRef if sort.kind() == z3.Z3_REAL_SORT else z3.ExprRef)(ast, _CONTEXT)
+    return (z3.ArithRef if sort.kind() in (z3.Z3_REAL_SORT, z3.Z3_INT_SORT) else z3.ExprRef)(ast, _CONTEXT)
 
 
 def _formula(ast: Any) -> Made:

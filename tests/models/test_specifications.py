@@ -10,13 +10,15 @@ import pytest
 from kubeproof.models import catalogue
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.alternation import cycle
-from kubeproof.models.logic.obligations import all_names, names_below, obligation
+from kubeproof.models.logic.lassos import find_lasso
+from kubeproof.models.logic.obligations import FINITENESS, all_names, names_below, obligation
 from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.satisfiable import empty_parts, run, violation
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
+from kubeproof.models.logic.vacuity import list_impossible
 
 SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
@@ -30,13 +32,23 @@ def test_every_action_can_happen(spec: Specification) -> None:
 @pytest.mark.parametrize(("spec", "name"), [(name, each) for name, spec in SPECS.items() for each in spec.witnesses])
 def test_witness(spec: str, name: str) -> None:
     witness = SPECS[spec].witnesses[name]
-    assert run(SPECS[spec], witness.script, witness.reaches, 60) is not None
+    if witness.theorem:
+        assert find_lasso(SPECS[spec], SPECS[spec].theorems[witness.theorem], witness.script, 60, misses=False) is not None
+    else:
+        assert run(SPECS[spec], witness.script, witness.reaches, 60) is not None
+
+
+@pytest.mark.parametrize("name", [name for name, spec in SPECS.items() if spec.theorems])
+def test_theorems_are_not_vacuous_and_have_planted_bugs(name: str) -> None:
+    spec = SPECS[name]
+    assert list(list_impossible(spec, 60)) == []
+    assert {name for name, each in spec.theorems.items() if each.source} <= {each.breaks for each in spec.mutants.values()}
 
 
 @every
 def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
     outside = {name.partition(": ")[2] for name in all_names(spec) if cycle(obligation(spec, name))}
-    assert outside == set(spec.outside_epr)
+    assert outside - {*spec.theorems, FINITENESS} == set(spec.outside_epr)
 
 
 def test_nothing_is_declared_that_no_proof_of_a_promise_needs() -> None:
@@ -45,24 +57,28 @@ def test_nothing_is_declared_that_no_proof_of_a_promise_needs() -> None:
 
 
 def below_promises(spec: Specification) -> Iterator[str]:
-    for each in spec.properties.values():
+    for each in (*spec.properties.values(), *spec.theorems.values()):
         if each.source:
             yield from names_below(spec, each)
 
 
 @every
 def test_promises_say_what_and_where_from(spec: Specification) -> None:
-    promised = [each for each in spec.properties.values() if each.source]
+    promised = [each for each in (*spec.properties.values(), *spec.theorems.values()) if each.source]
     assert promised
     assert [each.name for each in promised if not each.sentence.endswith(".")] == []
 
 
+def claims_of(spec):
+    return spec.properties | spec.theorems
+
+
 def test_assumptions_name_what_guarantees_them() -> None:
     """An assumption may refer to properties of other specifications, as in "... (api.view_never_goes_back)"."""
-    assumed = {each for spec in SPECS.values() for promise in spec.properties.values() for each in promise.assumes}
+    assumed = {each for spec in SPECS.values() for promise in claims_of(spec).values() for each in promise.assumes}
     named = {name for each in assumed for name in re.findall(r"\b([a-z_]+\.[a-z_]{4,})\b", each)}
     assert "api.view_never_goes_back" in named
-    assert [name for name in named if name.partition(".")[2] not in SPECS[name.partition(".")[0]].properties] == []
+    assert [name for name in named if name.partition(".")[2] not in claims_of(SPECS[name.partition(".")[0]])] == []
 
 
 @every
@@ -88,7 +104,8 @@ def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     finding = Breaker(SPECS)(Change(spec, name))
     assert not finding.problem, "\n".join([finding.problem, *finding.picture])
-    assert (finding.status, finding.breaks) == (Status.REFUTED, mutant.breaks)
+    only_the_proof_fails = mutant.breaks in SPECS[spec].theorems and mutant.script is None
+    assert (finding.status, finding.breaks) == (Status.UNKNOWN if only_the_proof_fails else Status.REFUTED, mutant.breaks)
     assert finding.picture
 
 
@@ -104,7 +121,10 @@ def test_mutant(spec: str, name: str) -> None:
 def test_only_missing_guards_make_the_run_possible(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
     assert mutant.script is not None
-    assert violation(SPECS[spec], mutant.script, SPECS[spec].properties[mutant.breaks], 60) is None
+    if mutant.breaks in SPECS[spec].theorems:
+        assert find_lasso(SPECS[spec], SPECS[spec].theorems[mutant.breaks], mutant.script, 60) is None
+    else:
+        assert violation(SPECS[spec], mutant.script, SPECS[spec].properties[mutant.breaks], 60) is None
 
 
 @every
@@ -123,8 +143,8 @@ def test_says_whether_it_describes_a_release(spec: Specification) -> None:
 @every
 def test_mutants_break_promises(spec: Specification) -> None:
     broken = {mutant.breaks for mutant in spec.mutants.values()}
-    assert {each for each in broken if not spec.properties[each].source} == set()
-    assert {spec.properties[each].kind for each in broken} <= set(Kind)
+    assert {each for each in broken if not claims_of(spec)[each].source} == set()
+    assert {spec.properties[each].kind for each in broken - spec.theorems.keys()} <= set(Kind)
 
 
 @pytest.mark.parametrize("spec", ["mvcc", "watch", "lease"])

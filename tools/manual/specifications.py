@@ -5,7 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from kubeproof.conformance.proofs.describe import compare_with_release, heading, meaning, signature, statement
+from kubeproof.conformance.proofs.describe import (
+    compare_with_release,
+    define_size,
+    heading,
+    list_assumptions,
+    meaning,
+    signature,
+    state_theorem,
+    statement,
+)
 from kubeproof.models import catalogue
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.alternation import cycle
@@ -13,6 +22,7 @@ from kubeproof.models.logic.formulas import Symbol, name_of
 from kubeproof.models.logic.obligations import all_names, axiom_names, obligation
 from kubeproof.models.logic.specification import Axiom, Kind, Lemma, Mutant, Property, Script, Specification
 from kubeproof.models.logic.text import text
+from kubeproof.models.logic.theorems import Theorem
 from tools.manual.markdown import code, table
 
 FOLDER = Path(__file__).parents[2] / "docs" / "specifications"
@@ -42,12 +52,13 @@ def index(specs: Iterable[Specification]) -> Iterator[str]:
             spec.sentence,
             _as_released(spec),
             str(len(_promised(spec))),
+            str(sum(bool(theorem.source) for theorem in spec.theorems.values())),
             str(len(spec.actions)),
             f"{len(all_names(spec)):,}",
         )
         for spec in specs
     ]
-    yield _table(("specification", "what it says", "as released", "properties", "actions", "obligations"), rows)
+    yield _table(("specification", "what it says", "as released", "properties", "liveness", "actions", "obligations"), rows)
 
 
 def page(spec: Specification) -> Iterator[str]:
@@ -62,12 +73,19 @@ def page(spec: Specification) -> Iterator[str]:
                 yield "\n".join(f"- {sentence}" for sentence in sentences)
     yield "## Properties"
     yield _table(("property", "what it says", "kind", "source", "strength", "assumes"), map(_promise, _promised(spec)))
+    if spec.theorems:
+        yield "## Liveness"
+        for theorem in spec.theorems.values():
+            if theorem.source:
+                yield from _theorem(spec, theorem)
     yield "## Sorts"
     sorts = [(f"`{name_of(sort)}`", meaning(sort), "total" if sort.ordered else "") for sort in spec.sorts]
     yield _table(("sort", "elements", "order"), sorts)
     yield "## State"
     yield "A rigid symbol never changes. A ghost symbol is a history variable, which implementations need not have."
     yield _table(("symbol", "", "what it says"), map(_symbol, spec.symbols))
+    if spec.sizes:
+        yield _table(("size", "what it says"), ((f"`{define_size(size)}`", size.says) for size in spec.sizes.values()))
     yield "## Axioms"
     yield _table(("axiom", "because", "formula", "shown by"), map(_axiom, spec.axioms.values()))
     yield "## Actions"
@@ -90,7 +108,9 @@ def page(spec: Specification) -> Iterator[str]:
     mutants = (_mutant(spec, each) for each in spec.mutants.values() if not each.forbidden)
     yield _table(("mutant", "what it does", "what is changed", "violates", "shown by"), mutants)
     yield "## Witnesses"
-    witnesses = ((f"`{each.name}`", each.sentence, _run(each.script)) for each in spec.witnesses.values())
+    witnesses = (
+        (f"`{each.name}`", each.sentence, (_lasso if each.theorem else _run)(each.script)) for each in spec.witnesses.values()
+    )
     yield _table(("witness", "what happens", "shown by"), witnesses)
     yield "## Obligations"
     names = all_names(spec)
@@ -110,6 +130,15 @@ def _promised(spec: Specification) -> list[Property]:
 
 def _promise(each: Property) -> tuple[str, ...]:
     return f"`{each.name}`", each.sentence, each.kind.value, each.source, each.strength.value, "; ".join(each.assumes)
+
+
+def _theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
+    yield f"### {theorem.name}"
+    yield f"{theorem.sentence} Source: {theorem.source}."
+    yield f"`{state_theorem(theorem)}`"
+    yield _table(("assumes",), ((assumption,) for assumption in list_assumptions(spec, theorem)))
+    if theorem.lemmas:
+        yield _table(("lemma", "what it says"), ((f"`{lemma.name}`", lemma.sentence) for lemma in theorem.lemmas))
 
 
 def _symbol(symbol: Symbol) -> tuple[str, ...]:
@@ -155,11 +184,17 @@ def _mutant(spec: Specification, mutant: Mutant) -> tuple[str, ...]:
         *(f"axiom `{axiom.name}`: `{text(axiom.formula)}`" for axiom in mutant.axioms),
     ]
     shown = "a step from a state where all invariants hold" if mutant.script is None else _run(mutant.script)
+    if mutant.breaks in spec.theorems:
+        shown = "a premise that fails" if mutant.script is None else _lasso(mutant.script)
     return f"`{mutant.name}`", mutant.sentence, "; ".join(changes), f"`{mutant.breaks}`", shown
 
 
 def _run(script: Script) -> str:
     return f"a run of {len(script.steps)} steps"
+
+
+def _lasso(script: Script) -> str:
+    return f"{_run(script)}, then " + (f"a fair cycle of {len(script.cycle)}" if script.cycle else "no step")
 
 
 def _outside_epr(spec: Specification, names: Iterable[str]) -> Iterator[str]:

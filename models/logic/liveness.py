@@ -1,0 +1,229 @@
+"""Declares theorems of liveness: first the assumptions, then each goal with its proof. `rankings` explains the proofs.
+
+    live = Liveness(spec)
+    live.stop("crash", "submit")
+    live.fair("start")
+    live.fair("work", each="j")
+    live.settles("is_up", "The worker stays up.", up(), rank=[those(~up())], helpful={"start": ENABLED})
+    live.settles(
+        "all_done",
+        "All jobs get done.",
+        ~exists(Job, waits),
+        rank=[those(Job, waits)],
+        helpful={"work": lambda j: waits(j)},
+        source="the purpose of a queue",
+    )
+
+A function that is given for an action names those of the action's parameters that it needs.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from kubeproof.models.logic.formulas import (
+    TRUE,
+    Element,
+    Expression,
+    Formula,
+    LanguageError,
+    Real,
+    Sort,
+    Variable,
+    check_formula,
+    check_sort,
+    name_of,
+    variables_of,
+)
+from kubeproof.models.logic.rewriting import free_variables
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.theorems import (
+    Assumptions,
+    Calm,
+    Fair,
+    Restriction,
+    Shape,
+    Stable,
+    Theorem,
+    Tuples,
+    find_parameters,
+)
+
+OfParameters = Callable[..., Formula]
+Helpful = Mapping[str, OfParameters | None]
+
+ENABLED = None
+"""In `helpful`: the action is helpful whenever it is enabled."""
+
+
+def those(*sorts_and_body: Any) -> Tuples:
+    """Return a set as a part of a rank: `those(Pod, lambda p: ...)`. A formula alone is a flag, which falls by becoming false."""
+    *sorts, body = sorts_and_body
+    if not sorts:
+        return Tuples((), check_formula(body))
+    variables = variables_of(body, sorts)
+    return Tuples(variables, check_formula(body(*variables)))
+
+
+class Liveness:
+    """Adds theorems to a specification. Each has the assumptions that were declared before it."""
+
+    def __init__(self, spec: Specification) -> None:
+        self._spec = spec
+        self._faults: list[str] = []
+        self._calm: dict[str, Calm] = {}
+        self._fair: dict[str, Fair] = {}
+        self._stable: dict[str, Stable] = {}
+        self._variables: list[Variable] = []
+        self._chosen: list[Variable] = []
+        self._lemmas: list[Theorem] = []
+
+    def every(self, name: str, sort: Sort) -> Any:
+        """Return a variable for assumptions, goals and proofs. The later theorems hold for each of its values."""
+        self._variables.append(Variable(name, sort))
+        return self._variables[-1]
+
+    # ---- assumptions
+
+    def stop(self, *faults: str) -> None:
+        """Assume that these actions happen only finitely often."""
+        for action in faults:
+            self._check_unrestricted(action)
+            self._faults.append(action)
+
+    def calms(self, action: str, guard: OfParameters, because: str = "") -> None:
+        """Assume that only finitely many steps of the action violate this guard."""
+        self._check_unrestricted(action)
+        self._calm[action] = Calm(self._restrict(action, guard, self._variables), because)
+
+    def fair(self, action: str, each: str = "", only: OfParameters = lambda: TRUE, because: str = "") -> None:
+        """Assume weak fairness to the calm steps that satisfy `only`, for each value of the parameters that `each` lists."""
+        if action in self._fair or action in self._faults:
+            raise LanguageError(f"{action} is fair or a fault already")
+        names = tuple(each.split())
+        find_parameters(self._spec.find_action(action), names)
+        self._fair[action] = Fair(names, self._restrict(action, only, self._variables), because)
+
+    def assume(self, name: str, formula: Formula, because: str) -> None:
+        """Assume that the formula eventually always holds, for instance that an unused element of an infinite sort exists."""
+        if name in self._stable:
+            raise LanguageError(f"{name} is assumed twice")
+        _check_variables(f"assumption {name}", check_formula(formula), self._variables)
+        self._stable[name] = Stable(formula, because)
+
+    def _check_unrestricted(self, action: str) -> None:
+        # An earlier theorem is a lemma of the later ones, so its fair classes must keep their steps.
+        self._spec.find_action(action)
+        if action in self._faults or action in self._calm or action in self._fair:
+            raise LanguageError(f"{action} is restricted or fair already: call stop or calms once, and before fair")
+
+    def _restrict(self, action: str, function: OfParameters, variables: Sequence[Variable]) -> Restriction:
+        parameters = find_parameters(self._spec.find_action(action), tuple(inspect.signature(function).parameters))
+        formula = check_formula(function(*parameters))
+        _check_variables(f"a condition on {action}", formula, [*variables, *parameters])
+        return Restriction(parameters, formula)
+
+    # ---- theorems
+
+    def settles(
+        self,
+        name: str,
+        sentence: str,
+        goal: Formula,
+        *,
+        rank: Sequence[Tuples | Element],
+        helpful: Helpful,
+        source: str = "",
+        assumes: Sequence[str] = (),
+    ) -> Theorem:
+        """Declare that the goal eventually always holds. The proofs of later theorems assume it."""
+        theorem = self._declare(name, Shape.SETTLES, sentence, TRUE, goal, rank, helpful, source, assumes)
+        self._lemmas.append(theorem)
+        return theorem
+
+    def leads_to(
+        self,
+        name: str,
+        sentence: str,
+        when: Formula,
+        goal: Formula,
+        *,
+        rank: Sequence[Tuples | Element],
+        helpful: Helpful,
+        source: str = "",
+        assumes: Sequence[str] = (),
+    ) -> Theorem:
+        """Declare that whenever `when` holds, the goal holds then or later. Every step must keep `when` or reach the goal."""
+        return self._declare(name, Shape.LEADS_TO, sentence, when, goal, rank, helpful, source, assumes)
+
+    def the(self, name: str, sort: Sort, condition: Callable[[Any], Formula]) -> Any:
+        """Return a variable for later proofs: an element that eventually always satisfies the condition.
+
+        There is one if, in the end, some element satisfies it and none ceases to. That is proven as the theorem `name`.
+        """
+        variable = Variable(name, sort)
+        self._chosen.append(variable)
+        sentence = f"Some {name_of(sort)} can be called {name} permanently."
+        self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", ()))
+        return variable
+
+    def _declare(
+        self,
+        name: str,
+        shape: Shape,
+        sentence: str,
+        when: Formula,
+        goal: Formula,
+        rank: Sequence[Tuples | Element],
+        helpful: Helpful,
+        source: str,
+        assumes: Sequence[str],
+    ) -> Theorem:
+        if name in self._spec.theorems or name in self._spec.properties:
+            raise LanguageError(f"{self._spec.name} declares the property {name} twice")
+        of_proof = [*self._variables, *self._chosen]
+        _check_variables(name, check_formula(when) & goal, self._variables if source else of_proof)
+        for part in rank:
+            if isinstance(part, Tuples):
+                _check_variables(f"the rank of {name}", part.body, [*of_proof, *part.variables])
+            else:
+                check_sort(f"the rank of {name} has sets (those) and numbers", part, Real)
+                _check_variables(f"the rank of {name}", part, of_proof)
+        theorem = Theorem(
+            name=name,
+            shape=shape,
+            sentence=sentence,
+            variables=tuple(self._variables),
+            goal=goal,
+            when=when,
+            assumptions=Assumptions(tuple(self._faults), dict(self._calm), dict(self._fair), dict(self._stable)),
+            source=source,
+            assumes=tuple(assumes),
+            chosen=tuple(self._chosen),
+            lemmas=tuple(self._lemmas),
+            rank=tuple(rank),
+            helpful={action: self._narrow(action, condition, of_proof) for action, condition in helpful.items()},
+        )
+        self._spec.theorems[name] = theorem
+        return theorem
+
+    def _narrow(self, action: str, condition: OfParameters | None, variables: Sequence[Variable]) -> Restriction | None:
+        if action not in self._fair:
+            raise LanguageError(f"{action} cannot be helpful, because it is not fair")
+        if condition is None:
+            return None
+        restriction = self._restrict(action, condition, variables)
+        for parameter in restriction.parameters:
+            if parameter.name not in self._fair[action].each:
+                raise LanguageError(
+                    f"{action} is helpful for some {parameter.name}, so it must be fair for each {parameter.name}"
+                )
+        return restriction
+
+
+def _check_variables(what: str, expression: Expression, allowed: Sequence[Variable]) -> None:
+    others = sorted(each.name for each in free_variables(expression) - frozenset(allowed))
+    if others:
+        raise LanguageError(f"{what} cannot speak of {', '.join(others)}: quantify it, or declare it with `every`")

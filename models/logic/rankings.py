@@ -1,0 +1,192 @@
+"""The proof rule for liveness: weak fairness, faults that stop, and lexicographic ranks.
+
+It follows McMillan, "Toward liveness proofs at scale" (2024), and Lotan and Shoham, "Implicit rankings for verifying liveness
+properties in first-order logic" (2025).
+
+A fair action has one class of steps for each value of some of its parameters. A run is *admissible* if no class is enabled for
+ever without taking a step, and if the run is *calm* from some moment on: no fault happens, each step obeys its calm guard, and
+the stable assumptions hold. The goals of the lemmas then hold too, from a later moment on. A rank is a list of sets, which fall
+by losing elements, and of numbers, which fall by at least 1.
+
+"Eventually always" has these premises, for calm steps from calm states in which the invariants and the lemmas hold:
+
+    finite    each set of the rank is finite, and no number is negative
+    keeps     no step raises the rank
+    exists    where the goal is false, some class is helpful
+    enabled   a helpful class is enabled
+    lowers    a step of a helpful class lowers the rank
+    stays     a helpful class stays helpful until the rank falls
+
+Soundness. Take an admissible run, from the moment on at which it is calm and the lemmas hold. Map each set to its size and each
+number to its floor. By `finite` the results are tuples of natural numbers, and by `keeps` they never rise in lexicographic
+order, so from some moment on no step lowers the rank. If the goal were false after that, some class would be helpful
+(`exists`), for ever (`stays`), and so enabled for ever (`enabled`). It would take a step, and lower the rank (`lowers`).
+
+"Leads to" asks the same only of states that *wait*, in which `when` holds and the goal does not, and of steps between them.
+It has one more premise, for all steps, calm or not:
+
+    waits     a step from a state that waits leads to one that waits or satisfies the goal
+
+A run that has `when` and never reaches the goal waits for ever (`waits`), which the argument above rules out.
+
+An element is chosen by `exists`, some element satisfies the condition, and `keeps`, no calm step makes it false of an element.
+
+The variables of a theorem keep their values throughout a run, so they are constants of each premise.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.finiteness import Premise, Premises, is_bounded, size_facts, step_facts
+from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, Variable, disjunction, number
+from kubeproof.models.logic.rewriting import closed, for_some, substitute, symbols_of
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.theorems import Rank, Shape, Theorem, Tuples
+
+After = Callable[[Any], Any]
+
+
+def list_premises(spec: Specification, theorem: Theorem) -> Premises:
+    """Return the premises of the theorem. The name of each starts with its kind."""
+    rule = _Rule(spec, theorem)
+    return dict(rule.of_choice() if theorem.shape is Shape.CHOOSES else rule.of_ranking())
+
+
+class _Rule:
+    """Builds the premises of one theorem."""
+
+    def __init__(self, spec: Specification, theorem: Theorem) -> None:
+        self._spec = spec
+        self._theorem = theorem
+        self._assumptions = theorem.assumptions
+        self._calm_actions = [each for each in spec.actions.values() if each.name not in self._assumptions.faults]
+        self._waits = theorem.when & ~theorem.goal if theorem.shape is Shape.LEADS_TO else TRUE
+
+    def of_choice(self) -> Iterator[tuple[str, Callable[[], Premise]]]:
+        goal = self._theorem.goal
+        yield "exists", partial(self._in_state, for_some(self._theorem.chosen[-1:], goal))
+        for action in self._calm_actions:
+            if not action.updates.keys().isdisjoint(symbols_of(goal)):
+                yield f"keeps {action.name}", partial(self._keeps_choice, action)
+
+    def of_ranking(self) -> Iterator[tuple[str, Callable[[], Premise]]]:
+        theorem = self._theorem
+        helpers = [self._spec.actions[name] for name in theorem.helpful]
+        reads = {helper: frozenset(symbols_of(self._is_helpful(helper))) for helper in helpers}
+        ranked = {symbol for part in theorem.rank for symbol in symbols_of(part.body if isinstance(part, Tuples) else part)}
+        for position, part in enumerate(theorem.rank, start=1):
+            yield f"finite {position}", partial(self._is_finite, part)
+        yield "exists", partial(self._some_class_helps, helpers)
+        for helper in helpers:
+            if theorem.helpful[helper.name] is not None:
+                yield f"enabled {helper.name}", partial(self._is_enabled, helper)
+            yield f"lowers {helper.name}", partial(self._lowers, helper)
+        for action in self._calm_actions:
+            if not ranked.isdisjoint(action.updates):
+                yield f"keeps {action.name}", partial(self._keeps, action)
+            for helper in helpers:
+                if not reads[helper].isdisjoint(action.updates):
+                    yield f"stays {helper.name} after {action.name}", partial(self._stays, helper, action)
+        for action in self._spec.actions.values():
+            if not action.updates.keys().isdisjoint(symbols_of(theorem.when)):
+                yield f"waits {action.name}", partial(self._still_waits, action)
+
+    # ---- premises
+
+    def _keeps_choice(self, action: Action) -> Premise:
+        goal = self._theorem.goal
+        return self._in_step(action, goal >> _after(action)(goal))
+
+    def _is_finite(self, part: Any) -> Premise:
+        if isinstance(part, Tuples):
+            return self._in_state(is_bounded(self._spec, part))
+        return self._in_state(number(0) <= part)
+
+    def _some_class_helps(self, helpers: list[Action]) -> Premise:
+        helps = (for_some(self._assumptions.class_parameters(helper), self._is_helpful(helper)) for helper in helpers)
+        return self._in_state(disjunction(self._theorem.goal, *helps))
+
+    def _is_enabled(self, helper: Action) -> Premise:
+        goal = self._is_helpful(helper) >> self._assumptions.is_enabled(helper)
+        return self._in_state(goal, self._assumptions.class_parameters(helper))
+
+    def _lowers(self, helper: Action) -> Premise:
+        _, falls = _compare(self._theorem.rank, _after(helper))
+        return self._in_step(helper, falls, self._is_helpful(helper) & self._assumptions.is_fair(helper))
+
+    def _keeps(self, action: Action) -> Premise:
+        stays, falls = _compare(self._theorem.rank, _after(action))
+        return self._in_step(action, stays | falls)
+
+    def _stays(self, helper: Action, action: Action) -> Premise:
+        # The class is any class of the helper, also if the step is one of the helper itself.
+        fresh = {each: Variable(f"{each.name}_helpful", each.sort) for each in self._assumptions.class_parameters(helper)}
+        helpful = substitute(self._is_helpful(helper), fresh)
+        after = _after(action)
+        _, falls = _compare(self._theorem.rank, after)
+        return self._in_step(action, after(helpful) | falls, helpful, tuple(fresh.values()))
+
+    def _still_waits(self, action: Action) -> Premise:
+        # This one is about the whole run, so it may not assume that the run is calm.
+        theorem = self._theorem
+        hypotheses = self._reachable() | self._possible(action) | {"given waits": self._waits}
+        variables = (*action.parameters, *theorem.variables, *theorem.chosen)
+        return Premise(variables, hypotheses, _after(action)(theorem.when | theorem.goal), action)
+
+    def _is_helpful(self, helper: Action) -> Formula:
+        narrowed = self._theorem.helpful[helper.name]
+        return self._assumptions.is_enabled(helper) if narrowed is None else narrowed.apply_to(helper)
+
+    # ---- hypotheses
+
+    def _reachable(self) -> dict[str, Formula]:
+        axioms = {f"axiom {each.name}": each.formula for each in self._spec.axioms.values()}
+        invariants = {f"invariant {each.name}": each.formula() for each in self._spec.invariants()}
+        return axioms | invariants | size_facts(self._spec)
+
+    def _possible(self, action: Action) -> dict[str, Formula]:
+        return {f"guard {label}": guard for label, guard in action.guards.items()} | step_facts(self._spec, action)
+
+    def _in_state(self, goal: Formula, variables: tuple[Variable, ...] = ()) -> Premise:
+        theorem = self._theorem
+        hypotheses = self._reachable()
+        hypotheses |= {f"given stable {name}": each.formula for name, each in self._assumptions.stable.items()}
+        hypotheses |= {f"given lemma {each.name}": each.goal for each in theorem.lemmas}
+        hypotheses["given waits"] = self._waits
+        return Premise((*variables, *theorem.variables, *theorem.chosen), hypotheses, goal)
+
+    def _in_step(self, action: Action, goal: Formula, helpful: Formula = TRUE, variables: tuple[Variable, ...] = ()) -> Premise:
+        before = self._in_state(goal, (*action.parameters, *variables))
+        after = _after(action)
+        hypotheses = before.hypotheses | self._possible(action)
+        hypotheses["given calm"] = self._assumptions.is_calm(action)
+        hypotheses["given helpful"] = helpful
+        still = {name: formula for name, formula in hypotheses.items() if name.startswith(("given stable", "given waits"))}
+        for name, formula in still.items():
+            if not action.updates.keys().isdisjoint(symbols_of(formula)):
+                hypotheses[f"{name} afterwards"] = after(formula)
+        return Premise(before.variables, hypotheses, goal, action)
+
+
+def _after(action: Action) -> After:
+    return lambda expression: substitute(expression, {}, action.updates)
+
+
+def _compare(rank: Rank, after: After) -> tuple[Formula, Formula]:
+    """Return two formulas about a step: that no part of the rank rises, and that one falls while no earlier one rises."""
+    none_rises = TRUE
+    falls = FALSE
+    for part in rank:
+        if isinstance(part, Tuples):
+            later = after(part.body)
+            none_rises &= closed(part.variables, later >> part.body)
+            less = for_some(part.variables, part.body & ~later)
+        else:
+            none_rises &= after(part) <= part
+            less = after(part) + 1 <= part
+        falls |= none_rises & less
+    return none_rises, falls

@@ -1,0 +1,138 @@
+"""Theorems of liveness as data. `liveness` declares them, `rankings` proves them, and `lassos` refutes them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import NamedTuple
+
+from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.formulas import FALSE, TRUE, Element, Formula, LanguageError, Variable
+from kubeproof.models.logic.rewriting import for_some, substitute
+
+
+def find_parameters(action: Action, names: tuple[str, ...]) -> tuple[Variable, ...]:
+    """Return the parameters of the action that have these names."""
+    parameters = {each.name: each for each in action.parameters}
+    for name in names:
+        if name not in parameters:
+            raise LanguageError(f"{action.name} has no parameter {name}; it has {', '.join(parameters) or 'none'}")
+    return tuple(parameters[name] for name in names)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Restriction:
+    """A formula about some parameters of an action. They are matched by name, because a mutant may replace the action."""
+
+    parameters: tuple[Variable, ...] = ()
+    formula: Formula = TRUE
+
+    def apply_to(self, action: Action) -> Formula:
+        """Return the formula in terms of the parameters of this action."""
+        own = find_parameters(action, tuple(each.name for each in self.parameters))
+        formula: Formula = substitute(self.formula, dict(zip(self.parameters, own, strict=True)))
+        return formula
+
+
+class Fair(NamedTuple):
+    """Weak fairness to the calm steps of an action that satisfy `only`, for each value of the parameters `each` separately."""
+
+    each: tuple[str, ...]
+    only: Restriction
+    because: str
+
+
+class Calm(NamedTuple):
+    """Only finitely many steps of an action violate `guard`."""
+
+    guard: Restriction
+    because: str
+
+
+class Stable(NamedTuple):
+    """From some moment on, the formula holds in every state."""
+
+    formula: Formula
+    because: str
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Assumptions:
+    """The runs of which a theorem speaks. A run may stay in a state for ever, unless that is unfair.
+
+    The actions `faults` happen finitely often. `calm` and `fair` are by the name of an action, `stable` by a name of its own.
+    """
+
+    faults: tuple[str, ...]
+    calm: Mapping[str, Calm]
+    fair: Mapping[str, Fair]
+    stable: Mapping[str, Stable]
+
+    def is_calm(self, action: Action) -> Formula:
+        """Return the condition under which a step of the action may happen infinitely often."""
+        if action.name in self.faults:
+            return FALSE
+        if action.name in self.calm:
+            return self.calm[action.name].guard.apply_to(action)
+        return TRUE
+
+    def is_fair(self, action: Action) -> Formula:
+        """Return the condition under which a step of a fair action counts for its fairness."""
+        return self.is_calm(action) & self.fair[action.name].only.apply_to(action)
+
+    def class_parameters(self, action: Action) -> tuple[Variable, ...]:
+        """Return the parameters of a fair action whose values tell its classes of steps apart."""
+        return find_parameters(action, self.fair[action.name].each)
+
+    def is_enabled(self, action: Action) -> Formula:
+        """Return the condition, about `class_parameters`, under which a class of a fair action can take a step."""
+        others = tuple(each for each in action.parameters if each.name not in self.fair[action.name].each)
+        # The substitution renames the bound parameters, so that the result can stand next to a formula in which they are free.
+        enabled: Formula = substitute(for_some(others, action.guard() & self.is_fair(action)), {})
+        return enabled
+
+
+class Tuples(NamedTuple):
+    """The set of the values of the variables for which the body holds. Without variables it is a flag."""
+
+    variables: tuple[Variable, ...]
+    body: Formula
+
+
+Rank = tuple[Tuples | Element, ...]
+"""Finite sets and numbers, the most significant first."""
+
+
+class Shape(StrEnum):
+    """What a theorem says of its goal."""
+
+    SETTLES = "eventually always"
+    LEADS_TO = "leads to"
+    """Whenever `when` holds, the goal holds then or later."""
+    CHOOSES = "for some element, eventually always"
+    """The element is the last of `chosen`."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Theorem:
+    """A property of all runs that satisfy the assumptions, for all values of `variables`.
+
+    Without a `source` it only supports later theorems, and may speak of the elements that `chosen` names. The remaining fields
+    are the proof: `lemmas` are earlier theorems whose goals eventually always hold, and `helpful` says for fair actions when
+    their next step lowers the rank; None means whenever they are enabled.
+    """
+
+    name: str
+    shape: Shape
+    sentence: str
+    variables: tuple[Variable, ...]
+    goal: Formula
+    when: Formula
+    assumptions: Assumptions
+    source: str
+    assumes: tuple[str, ...]
+    chosen: tuple[Variable, ...]
+    lemmas: tuple[Theorem, ...]
+    rank: Rank
+    helpful: Mapping[str, Restriction | None]
