@@ -76,7 +76,7 @@ def _split_variable(name: str) -> list[str]:
 def _read_destinations() -> Destinations:
     try:
         return Destinations.parse(networks=_split_variable(WEBHOOK_NETWORKS))._replace(
-            skips_others=False, option=WEBHOOK_NETWORKS
+            skips_others=False, keeps_connections=True, option=WEBHOOK_NETWORKS
         )
     except InvalidInput as error:
         raise InvalidInput(WEBHOOK_NETWORKS, None, error.args[-1]) from None

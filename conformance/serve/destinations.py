@@ -18,6 +18,8 @@ class Destinations(NamedTuple):
     networks: tuple[IPv4Network | IPv6Network, ...] = ()
     skips_others: bool = True
     """Whether a webhook behind any other existing Service is skipped. If not, its call fails."""
+    keeps_connections: bool = False
+    """Whether a connection serves further calls, which saves the handshakes of TLS. It then stays open as long as the process."""
     option: str = "--webhook-network"
     """How the user allows a network."""
 

@@ -38,13 +38,17 @@ class _Failed(Exception):
     """The call ends without a response."""
 
 
+class _Closed(_Failed):
+    """The connection has ended before the head of a response."""
+
+
 class _Response:
     """Collects what the parser of HTTP finds."""
 
     def __init__(self) -> None:
         self.parser = httptools.HttpResponseParser(self)
         self.location, self.body = "", bytearray()
-        self.is_complete = self.has_length = self.has_head = False
+        self.is_complete = self.has_length = self.has_head = self.is_reusable = False
 
     def on_header(self, name: bytes, value: bytes) -> None:
         self.has_length |= name.lower() in (b"content-length", b"transfer-encoding")
@@ -59,6 +63,7 @@ class _Response:
 
     def on_message_complete(self) -> None:
         self.is_complete = self.parser.get_status_code() >= 200
+        self.is_reusable = self.is_complete and self.parser.should_keep_alive()
 
 
 async def _addresses(host: str) -> Sequence[str]:
@@ -67,13 +72,15 @@ async def _addresses(host: str) -> Sequence[str]:
 
 
 class WebhookClient:
-    """Makes calls, each on a connection of its own."""
+    """Makes calls. Concurrent ones have their own connections."""
 
     def __init__(
         self, destinations: Destinations, resolve: Resolve = _addresses, connect: Connect = asyncio.open_connection
     ) -> None:
         self._destinations, self._resolve, self._connect = destinations, resolve, connect
         self._noted: set[str] = set()
+        self._idle: dict[tuple[object, ...], list[Streams]] = {}
+        """The open connections without a call, by their address and by all that their verification has depended on."""
 
     async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
         """Make calls at the same time, but not beyond a time of the running loop. Whatever goes wrong is a result, too."""
@@ -113,13 +120,21 @@ class WebhookClient:
             if not url.hostname or url.scheme not in ("https", first.scheme if call.service else "https"):
                 raise _Failed(f"expected an https URL, got {url.geturl()[:SHOWN_MAX]!r}")
             is_first = url.netloc == first.netloc
-            streams = await self._connected(url, names if is_first else [url.hostname or ""], call, is_first)
-            response = await _exchanged(streams, url, body)
+            response = await self._send(url, names if is_first else [url.hostname or ""], call, is_first, body)
             code = response.parser.get_status_code()
             if code not in (301, 302, 303, 307, 308) or not response.location:
                 return Result("responded", _text(response.body), code)
             url, body = urlsplit(urljoin(url.geturl(), response.location)), body if code >= 307 else b""
         raise _Failed(f"stopped after {REDIRECTS_MAX} redirects")
+
+    async def _send(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool, body: bytes) -> _Response:
+        """Send a request on an idle connection, or else on a new one."""
+        key = url.scheme, url.netloc, *names, call.ca_bundle, call.service, is_first
+        idle = self._idle.setdefault(key, []) if self._destinations.keeps_connections else None
+        if idle:
+            with suppress(_Closed, ConnectionError):  # the webhook has closed it meanwhile
+                return await _exchanged(idle.pop(), url, body, idle)
+        return await _exchanged(await self._connected(url, names, call, is_first), url, body, idle)
 
     async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
         """A connection to the first address that accepts one. The certificate must be valid for one of the names."""
@@ -166,8 +181,8 @@ def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
     return context
 
 
-async def _exchanged(streams: Streams, url: SplitResult, body: bytes) -> _Response:
-    """Send a request, read its response, and close the connection. Without a body the request is a GET."""
+async def _exchanged(streams: Streams, url: SplitResult, body: bytes, idle: list[Streams] | None) -> _Response:
+    """Send a request, read its response, and close the connection or add it to `idle`. Without a body the request is a GET."""
     reader, writer = streams
     response, size = _Response(), 0
     try:
@@ -175,20 +190,25 @@ async def _exchanged(streams: Streams, url: SplitResult, body: bytes) -> _Respon
         head = (
             f"{'POST' if body else 'GET'} {path} HTTP/1.1\r\nHost: {quote(url.netloc, '[]:')}\r\n"
             "User-Agent: kube-apiserver-admission\r\nAccept: application/json, */*\r\nContent-Type: application/json\r\n"
-            f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+            f"Content-Length: {len(body)}\r\nConnection: {'close' if idle is None else 'keep-alive'}\r\n\r\n"
         )
         writer.write(head.encode() + body)
         while not response.is_complete:
             data = await reader.read(1 << 16)
             if not data:
-                if response.has_length or not response.has_head:
+                if not response.has_head:
+                    raise _Closed("unexpected EOF")
+                if response.has_length:
                     raise _Failed("unexpected EOF")
                 break
             if (size := size + len(data)) > RESPONSE_MAX:
                 raise _Failed(f"the response has more than {RESPONSE_MAX} bytes")
             response.parser.feed_data(data)
     finally:
-        writer.transport.abort()
+        if idle is not None and response.is_reusable:
+            idle.append(streams)
+        else:
+            writer.transport.abort()
     return response
 
 

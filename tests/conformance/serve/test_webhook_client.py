@@ -126,3 +126,28 @@ def test_bad_options(text):
         Destinations.parse([text])
     with pytest.raises(InvalidInput, match="expected an address"):
         Destinations.parse(networks=[text])
+
+
+def test_a_kept_connection_serves_further_calls_and_is_replaced_when_the_webhook_closes_it() -> None:
+    connections = []
+
+    async def respond_twice(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connections.append(writer)
+        for _ in range(2):
+            await reader.readuntil(b"{}")
+            writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+        writer.close()
+
+    async def call_four_times() -> list[int]:
+        async with await asyncio.start_server(respond_twice, "127.0.0.1", 0) as server:
+            url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+            client = WebhookClient(Destinations({"a/b": url}, keeps_connections=True))
+            call = Call("hook", "https://b.a.svc/", {}, 30, service="a/b")
+            end = asyncio.get_running_loop().time() + 60
+            codes = [(await client.results([call], end))[0].code for _ in range(4)]
+            for (streams,) in client._idle.values():
+                streams[1].close()
+            return codes
+
+    assert asyncio.run(call_four_times()) == [200] * 4
+    assert len(connections) == 2
