@@ -20,22 +20,27 @@ tokens help in that case.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from fractions import Fraction
 from typing import Any
 
 from kubeproof.models.logic import (
     ANY,
+    TRUE,
     Action,
     Element,
     Formula,
+    Liveness,
     Real,
     Relation,
+    Release,
     Specification,
     View,
     exists,
     forall,
     ite,
     number,
+    those,
 )
 from kubeproof.models.logic.specification import Axiom, Script
 
@@ -64,6 +69,14 @@ election = Specification(
         {"candidate": 2, "request": 1, "passage": 1, "version": 2},
         {"candidate": 2, "request": 2, "passage": 1, "version": 3},
         {"candidate": 2, "request": 2, "passage": 1, "version": 4},
+    ),
+    release=Release(
+        "client-go",
+        differs=(
+            "A candidate releases the Lease only after its work has returned; client-go does not wait for that.",
+            "Writes carry a fencing token, which client-go does not provide.",
+        ),
+        unmet=("The default durations of the control plane do not satisfy the timing if a response takes 3 seconds.",),
     ),
 )
 
@@ -596,6 +609,90 @@ def no_write_of_a_former_leader(n: Candidate, k: Candidate, v: Version, x: Versi
     return (wrote(k, x) & taken) >> (x <= v)
 
 
+@election.invariant(layer=1, using=())
+def current_is_stored() -> Formula:
+    return stored(lease_version())
+
+
+# ---- liveness
+
+runs = election.relation("runs", Candidate, rigid=True, ghost=True, says="in the end it neither crashes nor is paused")
+now = lease_version()
+
+
+def is_open(n: Any, r: Any) -> Formula:
+    return runs(n) & awaited(n, r) & (over(r) == now)
+
+
+def has_won(n: Any, r: Any, w: Any) -> Formula:
+    return runs(n) & awaited(n, r) & accepted(r, w)
+
+
+def is_busy(n: Any) -> Formula:
+    return exists(Request, lambda r: is_open(n, r)) | exists(Request, Version, lambda r, w: has_won(n, r, w))
+
+
+def is_tick(p: Any) -> Formula:
+    return forall(Candidate, lambda n: ticks(p, n) >= 1)
+
+
+election.in_use(Request, sent)
+live = Liveness(election)
+me = live.every("survivor", Candidate)
+longest = live.every("longest", Real)
+live.assume("one_runs", runs(me), "some candidate keeps running")
+live.assume("leases_are_bounded", forall(Candidate, lambda n: lease_duration(n) <= longest), "no lease lasts for ever")
+live.assume("supplies", exists(Version, lambda w: now < w) & exists(Passage, is_tick), "versions and time do not run out")
+live.assume(
+    "fresh_request",
+    exists(Request, lambda r: ~sent(r) & ~empties(r) & (sender(r) == me) & (over(r) == observed_version(me))),
+    "requests do not run out",
+)
+live.assume("clocks_are_read", forall(Candidate, lambda n: runs(n) >> (lag(n) <= renew_deadline(n) + rounding)), "clocks tick")
+live.assume(
+    "responses_arrive",
+    forall(Candidate, Request, Version, lambda n, r, w: has_won(n, r, w) >> (since_write(n) <= response_delay)),
+    "responses are no longer lost or delayed",
+)
+live.assume("others_rest", forall(Candidate, lambda n: runs(n) | was_paused(n) | ~guarded(n)), "the others have stopped")
+live.stop("process_pause", "elector_start", "elector_release")
+live.calms(
+    "lease_get",
+    lambda n, v: runs(n) & (v == now) & (v != observed_version(n)),
+    "reads are fresh, and one of the same record does not restart the wait",
+)
+live.calms("elector_try", lambda n: runs(n) & ~is_busy(n), "requests no longer time out")
+live.fair("lease_get", "n")
+live.fair("elector_try", "n")
+live.fair("lease_update", "r")
+live.fair("elector_acquired", "n r w", only=lambda n: runs(n))
+live.fair("time_passes", only=is_tick)
+undecided = ~exists(Candidate, Request, Version, has_won)
+is_current = observed_version(me) == now
+may_try = is_current & (free(now) | holder(now, me) | expired(me))
+live.leads_to(
+    "a_candidate_leads",
+    "While a candidate keeps running, a running candidate is leader again and again.",
+    TRUE,
+    exists(Candidate, lambda n: runs(n) & guarded(n)),
+    rank=[
+        those(undecided),
+        those(Request, lambda r: undecided & sent(r) & (over(r) == now) & ~is_open(sender(r), r)),
+        those(undecided & ~is_current),
+        ite(undecided & ~may_try, greatest(longest - observed_age(me), zero) + 1, zero),
+        those(undecided & ~is_busy(me)),
+    ],
+    helpful={
+        "elector_acquired": has_won,
+        "lease_get": lambda n: undecided & (n == me) & ~is_current,
+        "time_passes": lambda: undecided & is_current & ~may_try,
+        "elector_try": lambda n: undecided & (n == me) & may_try & ~is_busy(me),
+        "lease_update": lambda r: undecided & is_open(me, r),
+    },
+    source="the purpose of client-go leaderelection.go",
+)
+
+
 @election.picture(Candidate)
 def draw(view: View, n: object) -> str:
     """`renews for 3, last write 5 ago, has seen version 1 for 2`."""
@@ -752,7 +849,7 @@ election.mutant(
         equal_clocks,
     ),
 )
-election.mutant(
+election.never(
     "stale_release",
     "A release overwrites the current record without checking its holder.",
     breaks="release_only_own",
@@ -773,7 +870,7 @@ election.mutant(
         equal_clocks,
     ),
 )
-election.mutant(
+election.never(
     "update_without_resource_version",
     "The API server applies updates without checking the version that they overwrite.",
     breaks="one_guarded_leader",
@@ -793,6 +890,50 @@ election.mutant(
     "The resource accepts every write: a former leader overwrites data of a later one.",
     breaks="no_write_of_a_former_leader",
     without=["resource_write.token_is_not_older"],
+)
+
+election.never(
+    "lease_is_stolen",
+    "A candidate takes the Lease of a leader before it has expired.",
+    breaks="guarded_leader_holds",
+    without=["elector_try.free_or_own_or_expired"],
+    script=Script((*takes(0, 0), looks(1), *takes(1, 1)), pair),
+)
+election.never(
+    "release_during_work",
+    "A candidate sends its release while its work still runs.",
+    breaks="who_works_has_not_released",
+    without=["elector_release.work_has_returned"],
+    script=Script((*takes(0, 0), "elector_stop", ("elector_release", {"n": 0})), pair),
+)
+takeover = (*takes(0, 0), "elector_stop", looks(1), "time_passes", *takes(1, 1))
+both_write = Script((*takeover, ("work_write", {"n": 1}), "resource_write", ("work_write", {"n": 0}), "resource_write"), pair)
+election.never(
+    "token_is_reused",
+    "Two leaders write with the same token.",
+    breaks="token_of_one_leader",
+    forgets=["elector_acquired.fencing_token"],
+    script=replace(both_write, ends=exists(Candidate, Candidate, Version, lambda n, k, v: (n != k) & wrote(n, v) & wrote(k, v))),
+)
+election.never(
+    "former_leader_writes",
+    "A write of a former leader is accepted after one of its successor.",
+    breaks="no_write_of_a_former_leader",
+    without=["resource_write.token_is_not_older"],
+    script=replace(both_write, ends=forall(Candidate, lambda n: wrote(n, fencing_token(n)))),
+)
+election.never(
+    "lease_never_expires",
+    "A leader crashes, and the other candidate waits for ever, as if it compared its clock with a renewTime far in the future.",
+    breaks="a_candidate_leads",
+    forgets=["time_passes.expired"],
+    script=Script(
+        (*takes(0, 0), "elector_stop", looks(1)),
+        pair,
+        equal_clocks & forall(Passage, Candidate, lambda p, n: elapsed(p, n) == ticks(p, n)),
+        ends=forall(Candidate, lambda n: runs(n) >> ~working(n)),
+        cycle=["time_passes"],
+    ),
 )
 
 # ---- guards that are redundant for safety

@@ -6,6 +6,9 @@ without versions: reading sets it, and every write to the object takes it back.
 
 An owner can be deleted in two ways. In the background its objects follow, unless they have another owner. With the policy
 Orphan, first all its objects lose the reference, then the owner is removed.
+
+A garbage collector may look at any object, but has to look only at those in its work queue. The removal of an owner, and the
+collector's start, put objects there.
 """
 
 from __future__ import annotations
@@ -13,7 +16,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall, iff
+from kubeproof.models.logic import (
+    ANY,
+    ENABLED,
+    Action,
+    Element,
+    Formula,
+    Liveness,
+    Release,
+    Specification,
+    View,
+    exists,
+    forall,
+    iff,
+    those,
+)
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -30,6 +47,13 @@ ownership = Specification(
     "Nothing with a live owner is collected, and orphans survive.",
     (Object, Client),
     universes=({"object": 2, "client": 1}, {"object": 3, "client": 1}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            "An owner is looked up shortly before a reference is written, so one that is orphaning meanwhile can get an object.",
+            "A controller's deletion names no version, so it can remove an object that the controller has just lost.",
+        ),
+    ),
 )
 
 After = Callable[[Any], Any]
@@ -50,6 +74,9 @@ read = ownership.relation("read", Client, Object, Object, says="the second objec
 read_control = ownership.relation("read_control", Client, Object, Object, says="... and its controller")
 unchanged = ownership.relation("unchanged", Client, Object, says="the object has the version that the client has read")
 absent = ownership.relation("absent", Client, Object, says="the API server has responded that there is no such object")
+runs = ownership.relation("runs", Client, says="the client is a garbage collector that is running")
+event = ownership.relation("event", Client, Object, says="its watch has yet to deliver the removal of the object")
+queued = ownership.relation("queued", Client, Object, says="the object is in its work queue")
 
 # ---- history
 
@@ -62,6 +89,7 @@ ownership.init("objects", forall(Object, lambda o: ~created(o) & ~removed(o) & ~
 ownership.init("references", forall(Object, Object, lambda o, w: ~owner(o, w) & ~controls(o, w) & ~deleted_by(o, w)))
 ownership.init("clients", forall(Client, Object, lambda g, o: ~absent(g, o) & ~unchanged(g, o)))
 ownership.init("reads", forall(Client, Object, Object, lambda g, o, w: ~read(g, o, w)))
+ownership.init("collectors", forall(Client, Object, lambda g, o: ~runs(g) & ~event(g, o) & ~queued(g, o)))
 
 
 # ---- users and controllers
@@ -107,6 +135,7 @@ def release(do: Action, o: Object, w: Object) -> None:
 def remove(do: Action, o: Object) -> None:
     do.require(~orphaning(o), "has_no_finalizer")
     do.add(removed, o)
+    do.set(event, lambda g, w: event(g, w) | (runs(g) & (w == o)))
 
 
 @ownership.action
@@ -172,7 +201,53 @@ def delete_controlled(do: Action, g: Client, o: Object, w: Object) -> None:
     do.add(deleted_by, o, w)
 
 
+# ---- the work queue of a garbage collector
+
+
+def dangles(o: Any, w: Any) -> Formula:
+    """The object exists, and lists an owner that is removed."""
+    return owner(o, w) & removed(w) & ~removed(o)
+
+
+def has_dangling(o: Any) -> Formula:
+    return exists(Object, lambda w: dangles(o, w))
+
+
+@ownership.action
+def start(do: Action, g: Client) -> None:
+    """A garbage collector starts, and queues the objects that have owners."""
+    do.add(runs, g)
+    do.set(queued, lambda h, o: queued(h, o) | ((h == g) & exists(Object, lambda w: owner(o, w))))
+
+
+@ownership.action
+def crash(do: Action, g: Client) -> None:
+    """A garbage collector crashes, and loses all that it knows."""
+    do.remove(runs, g)
+    for memory in (event, queued, unchanged, absent):
+        do.remove(memory, g, ANY)
+
+
+@ownership.action
+def observe_removal(do: Action, g: Client, w: Object) -> None:
+    """A garbage collector observes the removal of an owner, and queues its objects."""
+    do.remove(event, g, w)
+    do.set(queued, lambda h, o: queued(h, o) | ((h == g) & owner(o, w)))
+
+
+@ownership.action
+def dequeue(do: Action, g: Client, o: Object) -> None:
+    """A garbage collector has nothing to do for an object."""
+    do.require(~has_dangling(o), "nothing_dangles")
+    do.remove(queued, g, o)
+
+
 # ---- invariants
+
+
+@ownership.invariant(layer=1)
+def dangling_is_not_forgotten(g: Client, o: Object, w: Object) -> Formula:
+    return (runs(g) & dangles(o, w)) >> (queued(g, o) | event(g, w))
 
 
 @ownership.invariant
@@ -231,6 +306,52 @@ def controllers_delete_their_own(o: Object, w: Object) -> Formula:
 
 ownership.needs_not("finish_orphaning.orphaning", "an owner without references could be removed anyway")
 
+# ---- liveness
+
+
+def is_garbage(o: Any) -> Formula:
+    return has_dangling(o) & forall(Object, lambda w: owner(o, w) >> removed(w)) & ~orphaning(o)
+
+
+def is_due(g: Any, o: Any) -> Formula:
+    return runs(g) & queued(g, o) & ~removed(o)
+
+
+ownership.in_use(Object, lambda o: created(o) | exists(Object, lambda w: owner(o, w)))
+live = Liveness(ownership)
+live.stop("create", "add_owner", "adopt", "release", "delete", "delete_orphaning", "delete_controlled", "crash")
+live.fair("start", only=lambda: ~exists(Client, runs))
+live.fair("observe_removal", "g w", only=lambda g, w: event(g, w))
+live.fair("get", "g o", only=lambda g, o: is_due(g, o) & ~unchanged(g, o))
+live.fair("look_up", "g w", only=lambda g, w: ~absent(g, w) & exists(Object, lambda o: is_due(g, o) & owner(o, w)))
+live.fair("collect", "g o w", only=is_due)
+live.settles(
+    "a_collector_runs",
+    "A garbage collector keeps running.",
+    exists(Client, runs),
+    rank=[those(~exists(Client, runs))],
+    helpful={"start": ENABLED},
+)
+me = live.the("collector", Client, runs)
+live.settles(
+    "garbage_is_collected",
+    "In the end no object is left whose owners are all removed, through any depth of owners, unless it is being orphaned.",
+    ~exists(Object, is_garbage),
+    rank=[
+        those(Object, lambda o, w: owner(o, w) & ~removed(o)),
+        those(Object, lambda o, w: dangles(o, w) & ~queued(me, o)),
+        those(Object, lambda o, w: dangles(o, w) & ~unchanged(me, o)),
+        those(Object, lambda o, w: dangles(o, w) & ~absent(me, w)),
+    ],
+    helpful={
+        "observe_removal": lambda g, w: (g == me) & exists(Object, lambda o: dangles(o, w) & ~queued(g, o)),
+        "get": lambda g, o: (g == me) & queued(g, o) & has_dangling(o) & ~unchanged(g, o),
+        "look_up": lambda g, w: (g == me) & exists(Object, lambda o: dangles(o, w) & queued(g, o)) & ~absent(g, w),
+        "collect": ENABLED,
+    },
+    source="Kubernetes, garbage collection; kubernetes#109748",
+)
+
 # ---- pictures
 
 
@@ -262,6 +383,12 @@ ownership.sometimes(
     Script((*owned, "create", ("delete_orphaning", {"w": 1}), "release", "finish_orphaning", ("adopt", {"o": 0, "w": 2})), three),
     exists(Object, lambda o, w: controls(o, w) & ~removed(o)),
 )
+ownership.admits(
+    "collects_after_a_crash",
+    "An owner is deleted while no garbage collector runs, and the next one collects its object.",
+    Script((*owned, "start", "crash", ("delete", {"o": 1}), "start", "get", "look_up", "collect", "observe_removal"), two),
+    "garbage_is_collected",
+)
 
 # ---- mutants
 
@@ -278,7 +405,7 @@ ownership.mutant(
     actions=[look_in_cache],
     script=Script((*owned, "get", "look_in_cache", "collect"), two),
 )
-ownership.mutant(
+ownership.never(
     "adopted_meanwhile",
     "The garbage collector's deletion names no version, although the object has got another owner.",
     breaks="no_live_owner",
@@ -291,31 +418,45 @@ ownership.mutant(
         three,
     ),
 )
-ownership.mutant(
+ownership.never(
     "never_owned",
     "The garbage collector takes an object without owners for one whose owners are deleted.",
     breaks="only_owned_are_collected",
     without=["collect.has_owner"],
     script=Script(("create", "get", "collect"), two),
 )
-ownership.mutant(
+ownership.never(
     "late_adoption",
     "A controller adopts an object of an owner whose objects have just been orphaned, and it is collected.",
     breaks="orphans_survive",
     without=["adopt.owner_is_not_deleted"],
     script=Script(("create", "create", ("delete_orphaning", {"w": 1}), "finish_orphaning", ("adopt", {"o": 0, "w": 1})), two),
 )
-ownership.mutant(
+ownership.never(
     "adopted_twice",
     "Two controllers adopt the same object.",
     breaks="one_controller",
     without=["adopt.has_no_controller"],
     script=Script((*owned, "create", ("adopt", {"o": 0, "w": 2})), three),
 )
-ownership.mutant(
+ownership.never(
     "kubernetes_138818",
     "A ReplicaSet deletes a pod that it does not control any more.",
     breaks="controllers_delete_their_own",
     without=["delete_controlled.resource_version"],
-    script=Script((*owned, "get", "release", "delete_controlled"), two),
+    script=Script((*owned, "get", ("release", {"o": 0, "w": 1}), ("delete_controlled", {"o": 0})), two),
+)
+ownership.never(
+    "kubernetes_109748",
+    "An owner is deleted while no garbage collector runs, and the next one looks only at the removals that it observes.",
+    breaks="garbage_is_collected",
+    forgets=["start.queued"],
+    script=Script((*owned, ("delete", {"o": 1}), "start"), two),
+)
+ownership.never(
+    "removal_is_ignored",
+    "The garbage collector observes the removal of an owner, and does not queue its objects.",
+    breaks="garbage_is_collected",
+    forgets=["observe_removal.queued"],
+    script=Script(("start", *owned, ("delete", {"o": 1}), "observe_removal"), two),
 )

@@ -7,6 +7,9 @@ response may be lost, and the scheduler's watch may lag.
 
 One scheduler is active at a time. The API server only ensures that a pod is bound once; it does not compare the requests with
 the capacity of the node. conditional_binding.py shows how bindings would be safe with any number of schedulers.
+
+A scheduler may try any pod, but has to try only those in its queue. A pod that fits nowhere is parked until an event may help it.
+The periodic flush of parked pods is omitted, so the theorem does not rely on it. There is no preemption.
 """
 
 from __future__ import annotations
@@ -14,8 +17,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import ONE_WRITER
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import (
+    ANY,
+    ENABLED,
+    Action,
+    Element,
+    Formula,
+    Liveness,
+    Release,
+    Specification,
+    View,
+    exists,
+    forall,
+    those,
+)
 from kubeproof.models.logic.specification import Script, Steps, Strength
 
 
@@ -51,6 +67,11 @@ scheduling = Specification(
         {"pod": 2, "node": 1, "unit": 1, "share": 1, "division": 1, "scheduler": 2},
         {"pod": 2, "node": 2, "unit": 2, "share": 2, "division": 2, "scheduler": 2},
     ),
+    release=Release(
+        "Kubernetes",
+        differs=("A pod whose binding has an unknown outcome stays counted; kube-scheduler forgets it (kubernetes#100140).",),
+        unmet=(NO_FENCING,),
+    ),
 )
 
 After = Callable[[Any], Any]
@@ -75,6 +96,10 @@ active = scheduling.relation("active", Scheduler)
 sees_node = scheduling.relation("sees_node", Scheduler, Node)
 counts = scheduling.relation("counts", Scheduler, Pod, Node, says="its cache has the pod on the node, assumed or bound")
 maybe_bound = scheduling.relation("maybe_bound", Scheduler, Pod, says="a binding was sent, and has not definitely failed")
+queued = scheduling.relation("queued", Scheduler, Pod, says="the pod is in its active queue or in backoff")
+rejected = scheduling.relation("rejected", Scheduler, Pod, says="it has found no node for the pod, and has yet to park it")
+parked = scheduling.relation("parked", Scheduler, Pod, says="the pod is unschedulable, and waits for an event")
+moved = scheduling.relation("moved", Scheduler, Pod, says="there was an event since it found no node for the pod")
 
 # ---- initially
 
@@ -103,6 +128,22 @@ def counts_pod(s: Any, p: Any) -> Formula:
     return exists(Node, lambda n: counts(s, p, n))
 
 
+def suits(placed: Placed, p: Any, n: Any, d: Any) -> Formula:
+    """The pod fits on the node with these pods, by this division, and none of them repels it."""
+    return fit(lambda q, m: placed(q, m) | ((q == p) & (m == n)), d) & forall(Pod, lambda q: placed(q, n) >> ~repels(p, q))
+
+
+def can_place(s: Any, p: Any, n: Any, d: Any) -> Formula:
+    return sees_node(s, n) & suits(lambda q, m: counts(s, q, m), p, n, d)
+
+
+def wake(do: Action, s: Scheduler) -> None:
+    """An event moves the parked pods to the queue, and is remembered for those that are about to be parked."""
+    do.set(queued, lambda t, q: queued(t, q) | ((t == s) & parked(t, q)))
+    do.remove(parked, s, ANY)
+    do.add(moved, s, ANY)
+
+
 # ---- the scheduler
 
 
@@ -115,6 +156,9 @@ def start(do: Action, s: Scheduler) -> None:
     do.remove(sees_node, s, ANY)
     do.set(counts, lambda t, p, n: ((t == s) & bound(p, n) & ~deleted(p)) | ((t != s) & counts(t, p, n)))
     do.set(maybe_bound, lambda t, p: ((t == s) & is_bound(p)) | ((t != s) & maybe_bound(t, p)))
+    do.set(queued, lambda t, p: ((t == s) & ~is_bound(p) & ~deleted(p)) | ((t != s) & queued(t, p)))
+    do.remove(rejected, s, ANY)
+    do.remove(parked, s, ANY)
 
 
 @scheduling.action
@@ -127,6 +171,7 @@ def stop(do: Action, s: Scheduler) -> None:
 def observe_node(do: Action, s: Scheduler, n: Node) -> None:
     """The scheduler observes a node."""
     do.add(sees_node, s, n)
+    wake(do, s)
 
 
 @scheduling.action
@@ -144,6 +189,25 @@ def assume(do: Action, s: Scheduler, p: Pod, n: Node, d: Division) -> None:
     do.require(fit(lambda q, m: counts(s, q, m) | ((q == p) & (m == n)), d), "fits")
     do.require(forall(Pod, lambda q: counts(s, q, n) >> ~repels(p, q)), "not_repelled")
     do.add(counts, s, p, n)
+    do.remove(queued, s, p)
+
+
+@scheduling.action
+def reject_pod(do: Action, s: Scheduler, p: Pod) -> None:
+    """The scheduler finds no node for a pod."""
+    do.require(~exists(Node, Division, lambda n, d: can_place(s, p, n, d)), "fits_nowhere")
+    do.remove(queued, s, p)
+    do.add(rejected, s, p)
+    do.remove(moved, s, p)
+
+
+@scheduling.action
+def park(do: Action, s: Scheduler, p: Pod) -> None:
+    """The scheduler parks a rejected pod, or queues it again if there was an event meanwhile."""
+    do.require(rejected(s, p), "rejected")
+    do.remove(rejected, s, p)
+    do.set(queued, lambda t, q: queued(t, q) | ((t == s) & (q == p) & moved(s, p)))
+    do.set(parked, lambda t, q: parked(t, q) | ((t == s) & (q == p) & ~moved(s, p)))
 
 
 @scheduling.action
@@ -160,6 +224,8 @@ def forget(do: Action, s: Scheduler, p: Pod) -> None:
     """The scheduler no longer counts a pod, because no binding was sent or all have definitely failed."""
     do.require(~maybe_bound(s, p), "outcome_is_known")
     do.remove(counts, s, p, ANY)
+    wake(do, s)
+    do.add(queued, s, p)
 
 
 @scheduling.action
@@ -168,6 +234,8 @@ def observe_deletion(do: Action, s: Scheduler, p: Pod) -> None:
     do.require(deleted(p), "deleted")
     do.remove(counts, s, p, ANY)
     do.remove(maybe_bound, s, p)
+    wake(do, s)
+    do.remove(queued, s, p)
 
 
 # ---- the API server
@@ -241,6 +309,17 @@ def counted_are_not_repelled(s: Scheduler, p: Pod, q: Pod, n: Node) -> Formula:
     return (active(s) & counts(s, p, n) & counts(s, q, n) & (p != q)) >> ~repels(p, q)
 
 
+@scheduling.invariant(layer=1, using=())
+def no_pod_is_lost(s: Scheduler, p: Pod) -> Formula:
+    return active(s) >> (deleted(p) | counts_pod(s, p) | queued(s, p) | rejected(s, p) | parked(s, p) | is_bound(p))
+
+
+@scheduling.invariant(layer=1, using=())
+def sleeps_for_a_reason(s: Scheduler, p: Pod, n: Node, d: Division) -> Formula:
+    sleeps = parked(s, p) | (rejected(s, p) & ~moved(s, p))
+    return (active(s) & sleeps) >> ~can_place(s, p, n, d)
+
+
 # ---- promised properties
 
 
@@ -274,6 +353,77 @@ scheduling.needs_not("bind.exists", "a deleted pod takes no resources")
 scheduling.needs_not("assume.active", "a scheduler that is not active sends no bindings")
 scheduling.needs_not("assume.not_assumed", "no division gives a pod shares of two nodes")
 
+scheduling.leaves_epr("sleeps_for_a_reason", "for each pod that fits nowhere, some other pods are in its way")
+
+# ---- liveness
+
+
+def is_pending(p: Any) -> Formula:
+    return ~is_bound(p) & ~deleted(p)
+
+
+def is_unsent(p: Any) -> Formula:
+    return is_pending(p) & ~exists(Node, lambda n: in_flight(p, n))
+
+
+nobody = ~exists(Scheduler, active)
+scheduling.finite(Pod, Node)
+live = Liveness(scheduling)
+live.stop("stop", "delete", "observe_node_deletion", "forget", "reject_binding")
+live.calms("lose_binding", lambda p: ~is_pending(p), "requests for pending pods are no longer lost")
+live.calms("assume", lambda p: ~deleted(p), "the watch delivers each deletion")
+live.fair("start")
+live.fair("observe_node", "s n", only=lambda s, n: active(s) & ~sees_node(s, n))
+live.fair("observe_deletion", "s p", only=lambda s, p: active(s) & counts_pod(s, p))
+live.fair("assume", "s p", only=lambda s, p: queued(s, p))
+live.fair("park", "s p", only=lambda s: active(s))
+live.fair("send_binding", "s p n", only=lambda p: is_unsent(p))
+live.fair("bind", "p n")
+live.fair("lose_binding", "p n", only=lambda p, n: in_flight(p, n))
+live.settles(
+    "a_scheduler_is_active",
+    "A scheduler stays active.",
+    ~nobody,
+    rank=[those(nobody), those(Pod, Node, lambda p, n: nobody & in_flight(p, n))],
+    helpful={
+        "start": ENABLED,
+        "bind": lambda p, n: nobody & in_flight(p, n) & is_pending(p),
+        "lose_binding": lambda p, n: nobody & in_flight(p, n) & ~is_pending(p),
+    },
+)
+me = live.the("leader", Scheduler, active)
+it = live.every("pod", Pod)
+there = live.every("target", Node)
+way = live.every("division", Division)
+
+
+def is_waiting(p: Any) -> Formula:
+    return ~deleted(p) & ~counts_pod(me, p) & can_place(me, p, there, way)
+
+
+live.settles(
+    "a_pod_that_fits_is_bound",
+    "In the end no pod is pending that fits on a node with the pods that are bound.",
+    is_pending(it) >> ~suits(lambda q, m: bound(q, m) & ~deleted(q), it, there, way),
+    rank=[
+        those(Node, lambda n: ~sees_node(me, n)),
+        those(Pod, lambda p: deleted(p) & counts_pod(me, p)),
+        those(Pod, lambda p: ~deleted(p) & ~counts_pod(me, p)),
+        those(Pod, lambda p: ~is_bound(p)),
+        those(Pod, is_unsent),
+        those(is_waiting(it) & ~queued(me, it)),
+    ],
+    helpful={
+        "observe_node": ENABLED,
+        "observe_deletion": lambda s, p: (s == me) & deleted(p) & counts_pod(s, p),
+        "assume": lambda s, p: (s == me) & (p == it) & is_waiting(p) & queued(s, p),
+        "park": lambda s, p: (s == me) & (p == it) & is_waiting(p) & ~queued(s, p),
+        "send_binding": lambda s, p, n: (s == me) & counts(s, p, n) & is_unsent(p),
+        "bind": ENABLED,
+    },
+    source="the scheduling queue of kube-scheduler; kubernetes#73078, kubernetes#55587",
+)
+
 # ---- pictures
 
 
@@ -302,19 +452,25 @@ scheduling.sometimes(
     Script(("start", *place(0, 0), "bind", "delete", ("observe_deletion", {"p": 0}), *place(0, 1), "bind"), one, full),
     exists(Pod, lambda p: is_bound(p) & ~deleted(p)),
 )
+scheduling.admits(
+    "bound_after_a_crash",
+    "A scheduler crashes before it sends a binding, and the next one binds the pod.",
+    Script(("start", "observe_node", "assume", "stop", "start", *place(1, 0), "bind"), one, full),
+    "a_pod_that_fits_is_bound",
+)
 
 # ---- mutants
 
 both_start = (("start", {"s": 0}), ("start", {"s": 1}))
 
-scheduling.mutant(
+scheduling.never(
     "bound_twice",
     "Two schedulers bind a pod to different nodes, and the API server does not check whether it is bound.",
     breaks="bound_once",
     without=["start.no_other_leader", "bind.not_bound"],
     script=Script((*both_start, *place(0, 0), *place(1, 0), "bind", "bind"), {**one, "node": 2, "share": 2, "division": 2}),
 )
-scheduling.mutant(
+scheduling.never(
     "kubernetes_100140",
     "The scheduler forgets a pod when its binding times out, although the binding is applied later.",
     breaks="capacity_is_kept",
@@ -328,7 +484,7 @@ scheduling.mutant(
     without=["start.no_other_leader"],
     script=Script((*both_start, *place(0, 0), "bind", *place(1, 1), "bind"), one, full),
 )
-scheduling.mutant(
+scheduling.never(
     "kubernetes_65257",
     "A former leader binds one more pod, and the new one does not observe it.",
     breaks="anti_affinity_is_kept",
@@ -362,5 +518,28 @@ scheduling.mutant(
     actions=[start_with_stale_list],
     script=Script(
         (("start", {"s": 0}), *place(0, 0), "bind", "stop", ("start_with_stale_list", {"s": 1}), *place(1, 1), "bind"), one, full
+    ),
+)
+scheduling.never(
+    "unseen_node",
+    "A scheduler chooses a node that is not in its cache.",
+    breaks="only_seen_nodes_are_chosen",
+    without=["assume.sees_node"],
+    script=Script(("start", "assume"), one),
+)
+scheduling.never(
+    "kubernetes_73078",
+    "A node appears between the rejection of a pod and its parking, and the pod is never woken up.",
+    breaks="a_pod_that_fits_is_bound",
+    forgets=["observe_node.moved"],
+    script=Script(("start", "reject_pod", "observe_node", "park"), {**one, "pod": 1}),
+)
+scheduling.never(
+    "kubernetes_55587",
+    "The scheduler keeps counting a deleted pod, so its resources are never used again.",
+    breaks="a_pod_that_fits_is_bound",
+    forgets=["observe_deletion.counts"],
+    script=Script(
+        ("start", *place(0, 0), "bind", ("delete", {"p": 0}), "observe_deletion"), one, full, cycle=["observe_deletion"]
     ),
 )

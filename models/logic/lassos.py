@@ -127,7 +127,7 @@ def _ground(grounding: Grounding, literal: Literal, values: Values, arguments: S
 
 
 def _fix(elements: Mapping[Variable, Any]) -> Values:
-    return {variable: [(element, True)] for variable, element in elements.items()}
+    return {each: z3.RealVal(value) if each.sort is Real else [(value, True)] for each, value in elements.items()}
 
 
 def _read(grounding: Grounding, model: Any, values: Values) -> dict[Variable, Any]:
