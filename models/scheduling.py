@@ -353,7 +353,8 @@ scheduling.needs_not("bind.exists", "a deleted pod takes no resources")
 scheduling.needs_not("assume.active", "a scheduler that is not active sends no bindings")
 scheduling.needs_not("assume.not_assumed", "no division gives a pod shares of two nodes")
 
-scheduling.leaves_epr("sleeps_for_a_reason", "for each pod that fits nowhere, some other pods are in its way")
+for name in scheduling.properties:
+    scheduling.leaves_epr(name, "reject_pod says that on each node, some other pods are in the way")
 
 # ---- liveness
 
