@@ -62,6 +62,7 @@ _DEFINED_IN = {
 
 MOVED = {
     "testing": "conformance.library.testing",
+    "conformance.scenarios.own_file": "conformance.explore.own_file",
     "impl.mistakes": "impl.bugs",
     "impl.cluster.faults": "impl.cluster.bugs",
     "impl.election.faults": "impl.election.bugs",

@@ -50,7 +50,12 @@ def _names() -> list[str]:
     metavar="DIR",
     help="Save the search in this folder, and resume it from there.",
 )
-@click.option("--refines", multiple=True, metavar="SPEC", help=f"Check each local step against {', '.join(MAPS)}. Repeatable.")
+@click.option(
+    "--refines",
+    multiple=True,
+    metavar="SPEC",
+    help=f"Check each step against {', '.join(MAPS)}, or with the mapping in FILE.py[:NAME]. Repeatable.",
+)
 @click.option("--forbid", "forbids", multiple=True, metavar="HAZARD", help="Count this hazard as a violation. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
 
 NAMED_MAX = 4
 """A group's line names at most so many hazards, properties or files."""
-_GROUPS = {"operator": "operators", "check": "traces", "replay": "replays", "exploration": "explorations"}
+_GROUPS = {"operator": "operators", "check": "traces", "replay": "replays", "exploration": "explorations", "proof": "proofs"}
 
 
 def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report, *, verbose: bool = False) -> int:

@@ -30,8 +30,8 @@ def chosen_model(name: str | None) -> Iterator[Chosen]:
     if name is None:
         yield Chosen()
         return
+    from kubeproof.conformance.explore.own_file import File
     from kubeproof.conformance.histories.known import MODELS
-    from kubeproof.conformance.scenarios.own_file import File
 
     if name in MODELS:
         yield Chosen(MODELS[name])

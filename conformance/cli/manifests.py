@@ -5,14 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from kubeproof.conformance.cli.options import cluster_option, engine_options
-from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.output import Job, Report, split_job
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -120,7 +119,7 @@ def event_jobs(
     verbose: bool = False,
     is_alone: bool = True,
 ) -> Iterator[Job]:
-    """A job for each event. The first one explores them all, so that its errors are reported as those of any subject.
+    """A job for each event.
 
     After the last job, `close` is called with each line that is about all events. Unless the subject `is_alone`, results name it.
     """
@@ -128,15 +127,14 @@ def event_jobs(
 
     found: list[Result] = []
 
-    def result(number: int, _subject: str, limits: Limits) -> Result:
-        found.extend([] if number else results(limits))
-        return found[number]
+    def collect(limits: Limits) -> list[Result]:
+        found.extend(results(limits))
+        return found
 
     def lines(each: Result) -> list[str]:
         return manifests_lines(each, verbose, is_named=not is_alone or each.subject != subject)
 
-    yield Job("manifests", subject, partial(result, 0), lines)
-    yield from (Job("manifests", subject, partial(result, number), lines) for number in range(1, len(found)))
+    yield from split_job("manifests", subject, collect, lines)
     if found and close is not None:
         for line in closing_lines(found):
             close(printable(line))

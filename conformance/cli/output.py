@@ -6,8 +6,9 @@ import json
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from io import TextIOWrapper
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
 
@@ -117,6 +118,19 @@ class Job(NamedTuple):
             return Result(self.subject, self.kind, Verdict.INVALID, message=str(error))
         except Exception as error:
             return Result(self.subject, self.kind, Verdict.UNKNOWN, message=f"{_OUR_BUG}{_summary(error)}")
+
+
+def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: Lines) -> Iterator[Job]:
+    """Yield a job for each of a subject's results. The first one computes all, so that its errors are those of any subject."""
+    found: list[Result] = []
+
+    def result(number: int, _subject: str, limits: Limits) -> Result:
+        if number == 0:
+            found.extend(results(limits))
+        return found[number]
+
+    yield Job(kind, subject, partial(result, 0), lines)
+    yield from (Job(kind, subject, partial(result, number), lines) for number in range(1, len(found)))
 
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]

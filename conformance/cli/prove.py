@@ -53,18 +53,19 @@ def prove(
 ) -> int:
     """Prove the specifications, whatever the cluster's size.
 
-    The proofs hold for any number of members, terms and writes. SPEC is the name of a specification that ships. Default: all.
-    With --mutants the exit code is 0 if every verdict is the expected one.
+    The proofs hold for any number of members, terms and writes. SPEC is the name of a specification that ships (default: all),
+    or FILE.py[:NAME], which is run as a program. With --mutants the exit code is 0 if every verdict is the expected one.
 
     \b
     Examples:
       kubeproof prove
+      kubeproof prove failover.py --report proof.html
       kubeproof prove raft --property leader_completeness --explain
       kubeproof prove --mutants
     """
-    from kubeproof.conformance.proofs.mutants import judge_mutants
+    from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
+    from kubeproof.conformance.proofs.custom_file import names_file
     from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.prove import prove as prove_specs
     from kubeproof.conformance.proofs.second_opinion import satisfiable, solver_name
     from kubeproof.conformance.proofs.work import How, no_progress
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
@@ -73,6 +74,8 @@ def prove(
 
     if mutants and (property_ or second_opinion):
         raise click.UsageError("expected no --property or --second-opinion with --mutants")
+    if (cluster or update_hints) and any(map(names_file, specs)):
+        raise click.UsageError("expected no --ray or --update-hints with a file")
     if second_opinion:
         try:
             solver_name()
@@ -88,8 +91,11 @@ def prove(
         how = How(executor, hints, update_hints, opinion, shown, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
         aliases = find_ids(property_ or "")
-        judged = judge_mutants(names, how, limits) if mutants else prove_specs(names, property_, how, limits, aliases)
+        judged = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
         results = [report.print(result, lambda each: lines(each, explain)) for result in judged]
+    if not report.as_json:
+        for source in dict.fromkeys(each.details["strengthening"] for each in results if "strengthening" in each.details):
+            click.echo(f"\n# These invariants were found and proven. Paste them into the file to keep the proof.\n{source}")
     return report.end(results)
 
 
@@ -98,7 +104,7 @@ def prove(
 def spec(name: str) -> int:
     """Print a specification in readable form.
 
-    It shows the state, the actions with their guards and updates, and the properties.
+    It shows the state, the actions with their guards and updates, and the properties. SPEC is a name, or FILE.py[:NAME].
 
     \b
     Example:
@@ -107,10 +113,7 @@ def spec(name: str) -> int:
     from kubeproof.conformance.proofs.describe import described
     from kubeproof.conformance.proofs.work import specification
 
-    try:
-        click.echo("\n".join(described(specification(name))))
-    except InvalidInput as error:
-        raise click.UsageError(str(error)) from None
+    click.echo("\n".join(described(specification(name))))
     return 0
 
 
@@ -121,6 +124,8 @@ def _counted(show: Callable[[str], None]) -> Progress:
 def proof_lines(result: Result, explain: bool) -> list[str]:
     """A property with its obligations, the proved ones and the CPU time. With `explain`, also its sentence and dependencies."""
     details = result.details
+    if "obligations" not in details or (details.get("evidence") and result.verdict is Verdict.INVALID):
+        return [f"{coloured(result.verdict)}  {printable(result.message)}"]
     counts = (details["obligations"], 6), ("obligations", 0), (details["proved"], 6), ("proved", 0)
     cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {_of_second(details)}", 0))
     lines = [f"{coloured(result.verdict)}  {cells}", *_wrong(result)]

@@ -17,7 +17,8 @@ from kubeproof.conformance.cli.groups import print_groups, print_jobs
 from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.operator import configured_job
 from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_runs_in, keep_steps_option, out_option
-from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.output import Job, Report, split_job
+from kubeproof.conformance.cli.prove import proof_lines
 from kubeproof.conformance.cli.replay import replayed
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.results import check_lines
@@ -52,8 +53,9 @@ def verify(
     """Check everything.
 
     In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
-    operators, traces, and custom scenarios, models and nodes (`kubeproof init` creates it). Elsewhere it is what ships with
-    kubeproof: recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for all.
+    operators, traces, and custom scenarios, models, specifications and nodes (`kubeproof init` creates it). Elsewhere it is what
+    ships with kubeproof: recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for
+    all.
 
     \b
     Examples:
@@ -86,15 +88,15 @@ def verify(
         if not node.scenarios:
             click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
     found = [*subjects(project, folder)]
-    if not (found or project.manifests or project.operators):
+    if not (found or project.manifests or project.operators or project.prove):
         raise click.ClickException(f"{name_of(folder)} names nothing to check")
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
-    is_single = len(found) + len(project.operators) == 1 and not project.manifests
+    is_single = len(found) + len(project.operators) == 1 and not (project.manifests or project.prove)
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
     operators = (configured_job(each, out, cluster) for each in project.operators)
     closing: list[str] = []
     close = None if report.as_json else click.echo if verbose else closing.append
-    explored = chain(_manifests(project, folder, out, cluster, close), operators)
+    explored = chain(_manifests(project, folder, out, cluster, close), operators, _proofs(project, folder))
     work = report.work if verbose or report.as_json else partial(print_jobs, report, closing)
     if cluster is not None:
         return work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
@@ -121,6 +123,26 @@ def _manifests(
         executor, runs = cluster or processes(available_processors()), None if out is None else str(out)
         results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
         yield from event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
+
+
+def _proofs(project: Project, folder: Path) -> Iterator[Job]:
+    """A job for each property of each entry of `prove`."""
+    if not project.prove:
+        return
+    from kubeproof.conformance.proofs.custom import prove_all
+    from kubeproof.conformance.proofs.prove import load_hints
+    from kubeproof.conformance.proofs.work import How
+    from kubeproof.conformance.scenarios.project import specifications_of
+    from kubeproof.conformance.workers.processes import processes
+    from kubeproof.models.catalogue import NAMES
+
+    how = How(processes(available_processors()), load_hints(set(project.prove) & set(NAMES)))
+
+    def prove(name: str, limits: Limits) -> list[Result]:
+        return [*prove_all([name], None, how, limits)]
+
+    for name in specifications_of(project, folder):
+        yield from split_job("proof", name, partial(prove, name), partial(proof_lines, explain=False))
 
 
 def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
@@ -163,7 +185,7 @@ def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = Fal
 
     def explore_model(name: str, limits: Limits) -> Result:
         with imported(name) as own:
-            return explore_scenario(name, own.scenario(), limits, how)
+            return explore_scenario(name, own.scenario(), limits, replace(how, refines=subject.refines))
 
     def check(path: str, limits: Limits) -> Result:
         result = check_file(path, None, limits)

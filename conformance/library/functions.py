@@ -56,7 +56,7 @@ def explore(
     scenario: Path | Callable[..., Model],
     *,
     node: str | None = None,
-    refines: Sequence[str] = (),
+    refines: Sequence[Path] = (),
     forbid: Sequence[str] = (),
     keep_steps: bool = False,
     time_limit_s: float | None = None,
@@ -66,9 +66,9 @@ def explore(
     """Visit every state of a small system.
 
     `scenario` is the name of one that ships, a YAML file, FILE.py[:NAME], or the function that makes the model. `settings` change
-    sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every local step must
-    follow. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder changes. Raises
-    InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
+    sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every step must
+    follow, or files with mappings. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder
+    changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
     """
     from kubeproof.conformance.report.exploration import exploration_lines
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -79,7 +79,7 @@ def explore(
     how = How(
         available_processors(),
         keeps_steps=True,
-        refines=tuple(refines),
+        refines=tuple(os.fspath(each) for each in refines),
         node=node,
         keeps_own_steps=keep_steps,
         forbids=tuple(forbid),
@@ -138,25 +138,25 @@ def manifests(
 
 
 def prove(
-    *specs: str,
+    *specs: Path,
     only: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> list[Proved]:
-    """Prove the properties of specifications that ship, for any number of members.
+    """Prove the properties of specifications, for any number of members.
 
-    Without names all are proven. `only` names one property.
+    Each is the name of one that ships, or FILE.py[:NAME]. Without names all that ship are proven. `only` names one property.
     """
+    from kubeproof.conformance.proofs.custom import prove_all
     from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.prove import prove as prove_specs
     from kubeproof.conformance.proofs.work import How
     from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
     from kubeproof.conformance.workers.processes import processes
     from kubeproof.models.catalogue import NAMES
 
-    names = specs or tuple(NAMES)
+    names = tuple(os.fspath(each) for each in specs) or NAMES
     how = How(processes(available_processors()), load_hints(set(names) & set(NAMES)))
-    results = prove_specs(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
+    results = prove_all(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
     return [outcome(Proved, each) for each in results]
 
 

@@ -99,11 +99,18 @@ class Explored(Outcome, frozen=True, kw_only=True):
 
 
 class Proved(Outcome, frozen=True, kw_only=True):
-    """A property of a specification, with the number of obligations that its proof consists of."""
+    """A property of a specification, with the number of obligations that its proof consists of.
+
+    Of a file, `counterexample` is the Run of a violation, which `evidence` describes. `strengthening` is the source of the
+    invariants that were found to complete the proof.
+    """
 
     spec: str | None = None
     obligations: int = 0
     proved: int = 0
+    counterexample: str | None = None
+    evidence: list[Evidence] = []
+    strengthening: str | None = None
 
 
 class Simulated(Outcome, frozen=True, kw_only=True):

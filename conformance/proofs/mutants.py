@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.proofs.work import SOLVER, How, Loaded, finished, specification
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -25,6 +25,11 @@ def judge_mutants(names: Sequence[str], how: How, limits: Limits) -> Iterator[Re
             specs[name] = specification(name)
         except InvalidInput as error:
             yield Result(name, "mutant", Verdict.INVALID, message=str(error), details=_details(name, name, Verdict.HOLDS))
+    yield from check_mutants(specs, how, limits)
+
+
+def check_mutants(specs: Mapping[str, Specification], how: How, limits: Limits) -> Iterator[Result]:
+    """Yield the results of specifications, which are given by their names."""
     tasks = [change for spec in specs.values() for change in changes(spec)]
     found: dict[Change, Finding] = {}
     missing = ""

@@ -30,13 +30,17 @@ def prove(names: Sequence[str], wanted: str | None, how: How, limits: Limits, al
         try:
             specs[name] = specification(name)
         except InvalidInput as error:
-            yield Result(name, "proof", Verdict.INVALID, message=str(error), details=_figures(name, 0, 0))
+            yield Result(name, "proof", Verdict.INVALID, message=str(error), details=figures_of(name, 0, 0))
     known = {name for spec in specs.values() for name in (*spec.properties, *spec.theorems)}
-    wanted = next((name for name in (wanted, *aliases) if name in known), wanted)
+    yield from prove_loaded(specs, next((name for name in (wanted, *aliases) if name in known), wanted), how, limits)
+
+
+def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: How, limits: Limits) -> Iterator[Result]:
+    """Yield the results of specifications, which are given by their names."""
     targets = {name: promised(spec, wanted) for name, spec in specs.items()}
     if wanted is not None and specs and not any(targets.values()):
         yield Result(
-            wanted, "proof", Verdict.INVALID, message=f"{', '.join(specs)}: no such property", details=_figures(None, 0, 0)
+            wanted, "proof", Verdict.INVALID, message=f"{', '.join(specs)}: no such property", details=figures_of(None, 0, 0)
         )
         return
     # controls first: they take long, and a long task at the end would leave the other processes idle
@@ -99,7 +103,7 @@ def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[O
     second = [each for each in proved if each.second is not None]
     doubted = next((each for each in second if each.second is not Status.PROVED), None)
     seconds = sum(each.seconds for each in outcomes if each is not None)
-    details = _figures(spec.name, len(outcomes), len(proved)) | {
+    details = figures_of(spec.name, len(outcomes), len(proved)) | {
         "sentence": target.sentence,
         "source": target.source,
         **_list_grounds(spec, target),
@@ -141,12 +145,13 @@ def _control(spec: Specification, checked: Checked) -> Result:
     name = checked.control.name
     sentence = CONTROLS[name] if name in CONTROLS else spec.witnesses[name].sentence
     verdict = Verdict.HOLDS if checked.wrong is None else Verdict.UNKNOWN if checked.unknown else Verdict.VIOLATED
-    details = _figures(spec.name, 1, int(checked.wrong is None)) | {"sentence": sentence}
+    details = figures_of(spec.name, 1, int(checked.wrong is None)) | {"sentence": sentence}
     broken = name if verdict is Verdict.VIOLATED else None
     return Result(f"{spec.name} {name}", "proof", verdict, broken, checked.wrong or "", checked.seconds, details)
 
 
-def _figures(spec: str | None, obligations: int, proved: int) -> dict[str, object]:
+def figures_of(spec: str | None, obligations: int, proved: int) -> dict[str, object]:
+    """Return the details that every result of a proof has."""
     return {"spec": spec, "obligations": obligations, "proved": proved, "solver": SOLVER}
 
 

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, TypeVar
 
 import z3
 
+from kubeproof.conformance.proofs.custom_file import import_specification, names_file
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.unfinished import Unfinished, program_digest
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -80,12 +81,15 @@ class How:
 
 
 def specification(name: str) -> Specification:
-    """Return the shipped specification of this name. Raises InvalidInput."""
+    """Return the shipped specification of this name, or that of FILE.py[:NAME]. Raises InvalidInput."""
+    if names_file(name):
+        with import_specification(name) as file:
+            return file.spec
     try:
         return catalogue.load(name)
     except KeyError:
         known = ", ".join(catalogue.NAMES)
-        raise InvalidInput(name, None, f"no such specification; expected one of {known}") from None
+        raise InvalidInput(name, None, f"no such specification; expected FILE.py or one of {known}") from None
 
 
 def over(

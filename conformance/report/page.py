@@ -62,7 +62,7 @@ class Proofs(NamedTuple):
 
 def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the page."""
-    proofs = [result for result in results if result.kind in ("proof", "mutant")]
+    proofs = [result for result in results if result.kind in ("proof", "mutant") and "evidence" not in result.details]
     others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
     parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
     used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote, label_of)
@@ -83,6 +83,8 @@ def section(result: Result) -> Section:
     evidence = in_time_order(cast(Sequence[Mapping[str, object]], details.get("evidence") or ()), result)
     hidden = HIDDEN | (IN_MESSAGE if "reason" in details else set()) | (AS_USUAL if details.get("as_expected") else set())
     figures = {name: value for name, value in details.items() if name not in hidden and isinstance(value, int | float | str)}
+    if "states" in details:  # a run of a specification, which has no actors
+        return Section(result, {}, evidence, "", "")
     if incidents(result):  # they have their own evidence and pictures
         return Section(result, figures, (), "", "")
     # Merged files have no common order of lines, and a pipe cannot be read again.

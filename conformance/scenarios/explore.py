@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 import msgspec
 
@@ -25,12 +25,15 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
+from kubeproof.conformance.proofs.custom_file import names_file
+from kubeproof.conformance.refinement.whole import compare
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, steps_text
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import Findings
+from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import map_for, refine
 from kubeproof.conformance.scenarios.scenario import Scenario, load
@@ -114,7 +117,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     begun = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
     model = scenario.model()
-    judge = _judge(scenario.refines, how.refines, model)
+    mappings = [each for each in how.refines if names_file(each)]
+    judge = _judge(scenario.refines, [each for each in how.refines if each not in mappings], model)
     checkpoint = _checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
     exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
@@ -142,6 +146,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             found.details |= evidence(name, scenario, model, violation)
             found.violate(violation.property, message_of(model, violation))
         judge(found, exploration, limits)
+        for mapping in mappings:
+            _compare(found, name, scenario, model, mapping, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
             found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
     except NotShown as violated:
@@ -304,6 +310,26 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
             found.details["evidence"] = [{"file": None, "line": None, "what": line} for line in sentences]
 
     return judge
+
+
+def _compare(found: Findings, name: str, scenario: Scenario, model: Model, file: str, limits: Limits) -> None:
+    """Check a model that holds so far against the specification of a user's mapping."""
+    if found.verdict is not Verdict.HOLDS:
+        return
+    with import_mapping(file) as mapping:
+        compared = compare(mapping, model, limits)
+    spec = mapping.specification.name
+    found.details["refines"] = {**cast(dict[str, object], found.details.get("refines", {})), file: compared.details()}
+    if compared.problem:
+        found.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
+        del found.details["replay"]  # a replay has no mapping, so it would not find this
+        found.verdict, found.broken = Verdict.VIOLATED, NOT_REFINED
+        found.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
+        found.properties[file] = Verdict.VIOLATED
+    elif any(compared.actions.values()):
+        found.properties[file] = Verdict.HOLDS
+    else:
+        found.verdict, found.message = Verdict.UNKNOWN, f"{file} maps all states to the same one, so {spec} binds no step"
 
 
 def _figures(exploration: Search) -> dict[str, object]:

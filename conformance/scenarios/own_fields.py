@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
+from kubeproof.conformance.explore.own_file import shortened
 from kubeproof.conformance.explore.system import Event, Eventually, JointEvent, Model, Network, Property, Recoverable, Symmetry
 from kubeproof.conformance.run.names import unknown_value
-from kubeproof.conformance.scenarios.own_file import shortened
 
 SEQUENCES = {
     "component_names": str,

@@ -13,12 +13,12 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
+from kubeproof.conformance.explore.own_file import MODULE, File
 from kubeproof.conformance.explore.system import (
     Model,
 )
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.scenarios.own_file import MODULE, File
 from kubeproof.conformance.scenarios.own_system import checking
 from kubeproof.conformance.scenarios.scenario import Scenario, checked
 

@@ -10,11 +10,11 @@ from functools import wraps
 from numbers import Integral
 from typing import Any
 
+from kubeproof.conformance.explore.own_file import File, shortened
 from kubeproof.conformance.explore.plain import same
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step, System
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.own_fields import first_problem
-from kubeproof.conformance.scenarios.own_file import File, shortened
 
 
 def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:

@@ -34,17 +34,25 @@ class Node(msgspec.Struct, forbid_unknown_fields=True):
     scenarios: list[str]
 
 
+class Refining(msgspec.Struct, forbid_unknown_fields=True):
+    """A model, and the files with its mappings to specifications."""
+
+    model: str
+    refines: list[str]
+
+
 class Project(msgspec.Struct, forbid_unknown_fields=True):
     """The table. Recordings and scenarios are files or patterns such as traces/*.ndjson; scenarios may be names that ship.
 
-    Models, nodes and operators are programs, which run as tests do. `require` names properties that must be checked. Each entry
-    of `manifests` is explored by itself, with all `invariants` and all that the user does `accept`.
+    Models, mappings, specifications, nodes and operators are programs, which run as tests do. `require` names properties that
+    must be checked. Each entry of `manifests` is explored by itself, with all `invariants` and all that the user does `accept`.
     """
 
     check: list[str] = []
     replay: list[str] = []
     explore: list[str] = []
-    models: list[str] = []
+    models: list[str | Refining] = []
+    prove: list[str] = []
     nodes: list[Node] = []
     require: list[str] = []
     manifests: list[str | Settings] = []
@@ -61,6 +69,7 @@ class Subject(NamedTuple):
     """check, replay, exploration or model."""
     name: str
     node: str | None = None
+    refines: tuple[str, ...] = ()
 
 
 def read_project(folder: Path) -> Project | None:
@@ -130,13 +139,18 @@ def manifests_of(project: Project, folder: Path) -> Iterator[Settings]:
         )
 
 
+def specifications_of(project: Project, folder: Path) -> Iterator[str]:
+    """The specifications that the table names."""
+    return _files(project.prove, folder)
+
+
 def subjects(project: Project, folder: Path) -> Iterator[Subject]:
     """Everything that the table names. A pattern without any file stays as it is: judging it reports what is missing."""
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
         for name in _files(patterns, folder):
             yield Subject(kind, name)
-    for name in project.models:
-        yield Subject("model", name)
+    for each in project.models:
+        yield Subject("model", each) if isinstance(each, str) else Subject("model", each.model, refines=tuple(each.refines))
     for node in project.nodes:
         for name in _files(node.scenarios, folder):
             yield Subject("exploration", name, node.command)

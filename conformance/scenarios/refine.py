@@ -55,7 +55,7 @@ class Refinement:
 def map_for(name: str, model: Model) -> RefinementMap:
     """The map of the model to the specification with this name. Raises InvalidInput if it does not apply to this model."""
     if name not in MAPS:
-        raise InvalidInput("--refines", None, f"expected {' or '.join(MAPS)}, got {name}")
+        raise InvalidInput("--refines", None, f"expected {' or '.join(MAPS)} or FILE.py, got {name}")
     uncovered = []
     for mapping in maps_of(name):
         if not (wrong := mapping.leaves_out(model)):

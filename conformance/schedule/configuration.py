@@ -47,7 +47,7 @@ def _enabling(plugins: Mapping[str, type[Plugin]]) -> Any:
 
 def _plugins(path: str, stack: ExitStack) -> Mapping[str, type[Plugin]]:
     """The classes in a file that are plugins, by their names."""
-    from kubeproof.conformance.scenarios.own_file import MODULE, File  # it imports numpy, which would slow the start of serve
+    from kubeproof.conformance.explore.own_file import MODULE, File  # it imports numpy, which would slow the start of serve
 
     if not path.endswith(".py"):
         raise InvalidInput(path, None, "expected a Python file, FILE.py")

@@ -22,7 +22,7 @@ from kubeproof.models.logic.formulas import (
     number,
 )
 from kubeproof.models.logic.liveness import ENABLED, Liveness, those
-from kubeproof.models.logic.specification import Release, Specification, Strength
+from kubeproof.models.logic.specification import Release, Script, Specification, Strength
 from kubeproof.models.logic.structures import Structure, View
 
 __all__ = [
@@ -39,6 +39,7 @@ __all__ = [
     "Real",
     "Relation",
     "Release",
+    "Script",
     "Specification",
     "Strength",
     "Structure",

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.logic.formulas import (
-    Element,
     Formula,
     Function,
     LanguageError,
@@ -16,6 +15,7 @@ from kubeproof.models.logic.formulas import (
     Variable,
     check_sort,
     conjunction,
+    is_sort,
     ite,
     variables_of,
 )
@@ -38,11 +38,14 @@ class Action:
         self.updates: dict[Symbol, Update] = {}
 
     @classmethod
-    def declared_by(cls, function: Callable[..., None]) -> Action:
+    def declared_by(cls, function: Callable[..., object]) -> Action:
         """Create the action that a function declares. Its parameters are the function's annotated ones, without `do`."""
         parameters = annotated_variables(function, besides="do")
         action = cls(function.__name__, parameters, sentence_of(function))
-        function(action, *parameters)
+        if function(action, *parameters) is not None:
+            raise LanguageError(
+                f"{action.name}: an action returns nothing; state guards with do.require, and updates with do.add"
+            )
         return action
 
     def without_guard(self, name: str) -> Action:
@@ -95,6 +98,8 @@ class Action:
         self._at(function, arguments, lambda here, before: ite(here, value, before))
 
     def _at(self, symbol: Relation | Function, arguments: tuple[Any, ...], change: Callable[[Formula, Any], Any]) -> None:
+        if not isinstance(symbol, Symbol) or not isinstance(arguments, tuple):
+            raise LanguageError(f"{self.name}: write do.add(relation, x), do.remove(relation, x) or do.assign(function, (x,), y)")
         if len(arguments) != len(symbol.sorts):
             raise LanguageError(f"{symbol.name} wants {len(symbol.sorts)} arguments ({symbol.signature()}), got {len(arguments)}")
         parameters = tuple(Variable(f"x{place}", sort) for place, sort in enumerate(symbol.sorts))
@@ -119,7 +124,7 @@ def annotated_variables(function: Callable[..., object], besides: str | None = N
     """Return one variable for each parameter of a declaration except `besides`. The annotation of the parameter is its sort."""
     parameters = [each for each in inspect.signature(function, eval_str=True).parameters.values() if each.name != besides]
     for each in parameters:
-        if not (isinstance(each.annotation, type) and issubclass(each.annotation, Element)):
+        if not is_sort(each.annotation):
             name = getattr(function, "__name__", "function")
             raise LanguageError(f"{name}: annotate the parameter {each.name} with its sort, as in {each.name}: Node")
     return tuple(Variable(each.name, each.annotation) for each in parameters)

@@ -102,6 +102,11 @@ class Real(Element, ordered=True):
     __slots__ = ()
 
 
+def is_sort(value: object) -> bool:
+    """Whether the value is a sort."""
+    return isinstance(value, type) and issubclass(value, Element)
+
+
 def name_of(sort: Sort) -> str:
     """Return the name of a sort, for readers and solvers."""
     return sort.__name__.lower()
@@ -312,7 +317,7 @@ def exists(*sorts_and_body: Any) -> Formula:
 
 def _quantified(universal: bool, sorts_and_body: tuple[Any, ...]) -> Formula:
     *sorts, body = sorts_and_body
-    if not sorts or not callable(body):
+    if not sorts or not all(map(is_sort, sorts)) or not callable(body):
         raise LanguageError("a quantifier wants its sorts, then a function: forall(Node, lambda n: ...)")
     variables = variables_of(body, sorts)
     return Quantified(universal, variables, body(*variables))

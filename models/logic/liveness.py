@@ -206,6 +206,7 @@ class Liveness:
             rank=tuple(rank),
             helpful={action: self._narrow(action, condition, of_proof) for action, condition in helpful.items()},
         )
+        self._spec.note(f"property {name}")
         self._spec.theorems[name] = theorem
         return theorem
 

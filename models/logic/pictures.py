@@ -1,12 +1,13 @@
-"""Prints counterexamples and runs, with one line for each element of the sorts that the specification draws."""
+"""Prints counterexamples and runs, with a line for each element that the specification draws, or else the whole state."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import product
 from typing import Any
 
 from kubeproof.models.logic.counterexamples import Counterexample
-from kubeproof.models.logic.formulas import Function, Relation
+from kubeproof.models.logic.formulas import Function, Relation, name_of
 from kubeproof.models.logic.lassos import Lasso, list_growing
 from kubeproof.models.logic.obligations import FINITENESS, FOLLOWS, INITIALLY
 from kubeproof.models.logic.satisfiable import Run
@@ -73,7 +74,46 @@ def changes(spec: Specification, before: Structure, after: Structure) -> Iterato
             yield from (f"~ {mark}{symbol.name}{_tuple(at)} = {each}, was {was[at]}" for at, each in values if was[at] != each)
 
 
+def list_values(spec: Specification, state: Structure) -> dict[str, bool | str]:
+    """Return the value of every symbol for all its arguments, under names such as `holds(c1)`."""
+    values: dict[str, bool | str] = {}
+    for symbol in spec.symbols:
+        for at in product(*(state.universes[sort] for sort in symbol.sorts)):
+            name = f"{symbol.name}{_tuple(at)}"
+            if isinstance(symbol, Relation):
+                values[name] = at in state.true[symbol]
+            elif isinstance(symbol, Function):
+                values[name] = str(state.values[symbol][at])
+    return values
+
+
+def list_changes(spec: Specification, before: Structure, after: Structure) -> list[str]:
+    """Return what holds after a step and did not before it, such as `not holds(c1)` or `epoch = 2`."""
+    old = list_values(spec, before)
+    new = {name: value for name, value in list_values(spec, after).items() if value != old[name]}
+    return [name if value is True else f"not {name}" if value is False else f"{name} = {value}" for name, value in new.items()]
+
+
+def write_state(spec: Specification, state: Structure) -> Iterator[str]:
+    """Yield the whole state: a line for each sort and for each symbol."""
+    for sort, elements in state.universes.items():
+        yield f"  {name_of(sort)} = {{{', '.join(map(str, elements))}}}"
+    for symbol in spec.symbols:
+        if isinstance(symbol, Function):
+            yield "  " + ", ".join(f"{symbol.name}{_tuple(at)} = {each}" for at, each in state.values[symbol].items())
+        elif isinstance(symbol, Relation) and symbol.sorts:
+            tuples = (str(at[0]) if len(at) == 1 else _tuple(at) for at in sorted(state.true[symbol]))
+            yield f"  {symbol.name} = {{{', '.join(tuples)}}}"
+        elif isinstance(symbol, Relation):
+            yield f"  {symbol.name} = {'true' if state.true[symbol] else 'false'}"
+
+
 def _drawn(spec: Specification, structure: Structure) -> Iterator[str]:
+    return draw_pictures(spec, structure) if spec.pictures else write_state(spec, structure)
+
+
+def draw_pictures(spec: Specification, structure: Structure) -> Iterator[str]:
+    """Yield a line for each element that the specification draws."""
     view = View(structure)
     for sort, draw in spec.pictures.items():
         for element in structure.universes[sort]:

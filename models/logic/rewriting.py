@@ -58,6 +58,13 @@ def children(expression: Expression) -> tuple[Expression, ...]:
     return ()
 
 
+def walk(expression: Expression) -> Iterator[Expression]:
+    """Yield the expression and all that it contains."""
+    yield expression
+    for part in children(expression):
+        yield from walk(part)
+
+
 def with_children(expression: Expression, parts: tuple[Any, ...]) -> Any:
     """Return an expression of the same kind with other parts."""
     match expression:

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from fractions import Fraction
 from functools import cached_property
+from inspect import currentframe
+from traceback import walk_stack
 from typing import Any, TypeVar, overload
 
 from kubeproof.models.logic.actions import Action, annotated_variables, sentence_of
@@ -23,6 +25,7 @@ from kubeproof.models.logic.formulas import (
     Variable,
     check_formula,
     forall,
+    is_sort,
     name_of,
     variables_of,
 )
@@ -204,7 +207,7 @@ class Specification:
     name: str
     sentence: str
     sorts: tuple[Sort, ...]
-    universes: tuple[Mapping[str, int], ...]
+    universes: tuple[Mapping[str, int], ...] = ({},)
     examples: dict[Symbol, Fraction] = field(default_factory=dict)
     """Values of constants in the search for counterexamples, because products of two unknowns are hard to solve."""
     release: Release | None = None
@@ -227,9 +230,18 @@ class Specification:
     """For sorts that may be infinite, the condition that an element is in use."""
     theorems: dict[str, Theorem] = field(default_factory=dict)
     """The properties of liveness, which `Liveness` declares."""
+    origins: dict[str, tuple[str, int]] = field(default_factory=dict)
+    """The file and the line of each declaration, such as "action promote". "" is the specification itself."""
 
     def __post_init__(self) -> None:
+        self.note("")
+        if not isinstance(self.sorts, tuple | list) or not all(map(is_sort, self.sorts)):
+            raise LanguageError(f"expected a tuple of subclasses of Element as the sorts, such as (Node,), got {self.sorts!r}")
+        if len({name_of(sort) for sort in self.sorts}) < len(self.sorts):
+            raise LanguageError(f"{self.name} has two sorts of the same name")
         for sizes in self.universes:
+            if not isinstance(sizes, Mapping) or not all(type(size) is int and size > 0 for size in sizes.values()):
+                raise LanguageError(f'expected a tuple of positive sizes, such as ({{"node": 2}},), got {self.universes!r}')
             self._known_sorts(sizes)
         for sort in self.sorts:
             if sort.ordered and sort is not Real and f"{name_of(sort)}_order" not in self.axioms:
@@ -240,6 +252,12 @@ class Specification:
                     & forall(sort, lambda x, y: (x <= y) | (y <= x))
                 )
                 self.axiom(f"{name_of(sort)}_order", order, "the elements stand for numbers, which are totally ordered")
+
+    def note(self, declaration: str) -> None:
+        """Remember the line that is being executed outside of the language's own modules."""
+        frames = (place for place in walk_stack(currentframe()) if place[0].f_globals.get("__package__") != __package__)
+        frame, line = next(frames)
+        self.origins.setdefault(declaration, (frame.f_code.co_filename, line))
 
     # ---- declarations
 
@@ -292,15 +310,19 @@ class Specification:
         if symbol.name in self.sizes or any(symbol.name == each.name for each in self.symbols):
             raise LanguageError(f"{self.name} declares {symbol.name} twice")
         for sort in (*symbol.sorts, *([symbol.result] if isinstance(symbol, Function) else [])):
+            if not is_sort(sort):
+                raise LanguageError(f"{symbol.name}: expected a sort, which is a subclass of Element, got {sort!r}")
             if not any(sort is each for each in self.sorts):
                 raise LanguageError(f"{symbol.name}: {self.name} does not list the sort {name_of(sort)}")
         if symbol.name in RESERVED:
             raise LanguageError(f"{symbol.name} means something in SMT-LIB: choose another name")
+        self.note(f"symbol {symbol.name}")
         self.symbols.append(symbol)
         return symbol
 
     def axiom(self, name: str, formula: Formula, because: str, shown_by: Formula | None = None) -> None:
         """Declare an assumption about rigid symbols."""
+        self._require_new("axiom", name, formula, self.axioms)
         mutable = {symbol.name for symbol in symbols_of(formula) if not symbol.rigid}
         if mutable:
             raise LanguageError(f"axiom {name} speaks of {', '.join(sorted(mutable))}, which may change: make it an invariant")
@@ -308,13 +330,22 @@ class Specification:
 
     def init(self, name: str, formula: Formula) -> None:
         """Declare a condition that every initial state satisfies."""
+        self._require_new("init", name, formula, self.initially)
         self.initially[name] = formula
+
+    def _require_new(self, kind: str, name: str, formula: object, declared: Mapping[str, object]) -> None:
+        if not isinstance(formula, Formula):
+            raise LanguageError(f"{kind} {name}: expected a formula, got {formula!r}")
+        if name in declared:
+            raise LanguageError(f"{self.name} declares the {kind} {name} twice")
+        self.note(f"{kind} {name}")
 
     def action(self, function: Callable[..., None]) -> Action:
         """Declare an action (decorator)."""
         action = Action.declared_by(function)
         if action.name in self.actions:
             raise LanguageError(f"{self.name} declares the action {action.name} twice")
+        self.note(f"action {action.name}")
         self.actions[action.name] = action
         return action
 
@@ -349,7 +380,9 @@ class Specification:
         how = {"using": using, "source": source, "strength": strength, "assumes": assumes}
         return self._property(Kind.COROLLARY, how)
 
-    def step(self, *, source: str, strength: Strength = Strength.TRUE_STATE, assumes: Sequence[str] = ()) -> Callable[[F], F]:
+    def step(
+        self, *, source: str = "", strength: Strength = Strength.TRUE_STATE, assumes: Sequence[str] = ()
+    ) -> Callable[[F], F]:
         """Declare a property of every step (decorator); the last parameter is `after`."""
         return self._property(Kind.STEP, {"source": source, "strength": strength, "assumes": assumes})
 
@@ -366,6 +399,7 @@ class Specification:
             if not isinstance(made, Formula) and kind is not Kind.STEP:
                 raise LanguageError(f"{name} returns a formula, got {made!r}")
             self._known_states(name, how.get("using") or ())
+            self.note(f"property {name}")
             self.properties[name] = Property(name, kind, sentence_of(body), variables, made, **how)
             return body
 
@@ -417,6 +451,7 @@ class Specification:
     def sometimes(self, name: str, sentence: str, script: Script, reaches: Formula) -> None:
         """Declare a run that must be possible."""
         self._check_script(script)
+        self.note(f"witness {name}")
         self.witnesses[name] = Witness(name, sentence, script, reaches)
 
     def admits(self, name: str, sentence: str, script: Script, theorem: str) -> None:

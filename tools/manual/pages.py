@@ -13,7 +13,7 @@ from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, guarantees, raft, scenarios, specifications
+from tools.manual import bugs, commands, guarantees, language, raft, scenarios, specifications
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -45,6 +45,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
+    "reference/language.md": {"language": language.sections},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
     | {"guarantees": guarantees.guarantees},
     "reference/scenarios.md": {"scenarios": scenarios.sections},

@@ -24,7 +24,8 @@ SHOWN = 200
 class File:
     """The user's file, and the modules that it imports from its own folder."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, module: str = MODULE) -> None:
+        self._module = module
         self._given = path
         self.path = path.resolve()
         self._others: set[str] = set()
@@ -35,6 +36,7 @@ class File:
         self._others = {name for name in sys.modules if "." not in name}
         folder, search_path, wrote_bytecode = str(self.path.parent), sys.path[:], sys.dont_write_bytecode
         sys.dont_write_bytecode = True
+        outer_modules = set(saving.own_modules)
         try:
             sys.path[:] = [folder, *search_path]
             module = self._run()
@@ -47,17 +49,23 @@ class File:
             raise self.explained(error) from error
         finally:
             sys.path[:], sys.dont_write_bytecode = search_path, wrote_bytecode
-            saving.own_modules.clear()
+            saving.own_modules.intersection_update(outer_modules)
             for name in self._modules():
                 del sys.modules[name]
 
     def _run(self) -> ModuleType:
         if not self.path.is_file():
             raise InvalidInput(str(self._given), None, "expected a Python file, there is none")
-        spec = spec_from_file_location(MODULE, self.path)
+        spec = spec_from_file_location(self._module, self.path)
         assert spec is not None
         assert spec.loader is not None
-        module = sys.modules[MODULE] = module_from_spec(spec)
+        module = sys.modules[self._module] = module_from_spec(spec)
+        try:
+            has_null = b"\0" in self.path.read_bytes()
+        except OSError as error:
+            raise self.wrong(f"cannot be read: {error.strerror}") from None
+        if has_null:  # Python's own error names no file
+            raise self.wrong("expected Python, got a binary file", line=1)
         spec.loader.exec_module(module)
         return module
 
@@ -95,8 +103,11 @@ class File:
 
     def wrong(self, problem: str, path: Path | None = None, line: int | None = None) -> InvalidInput:
         """Make an InvalidInput with the file as the user has named it."""
-        shown = self._given if path is None else self._given.parent / path.relative_to(self.path.parent)
-        return InvalidInput(str(shown), line, problem)
+        return InvalidInput(self.show(path or self.path), line, problem)
+
+    def show(self, path: Path) -> str:
+        """Return the name of a file in this file's folder, as the user would write it."""
+        return str(self._given if path == self.path else self._given.parent / path.relative_to(self.path.parent))
 
 
 def shortened(value: object) -> str:

@@ -1,0 +1,80 @@
+"""A specification in a user's Python file. Such a file is a program: only the command line and the configuration name it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, redirect_stdout
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.explore.own_file import File
+from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.models.logic.mistakes import Mistake, require_well_formed
+from kubeproof.models.logic.specification import Specification
+
+MODULE = "kubeproof_own_specification"
+
+
+class SpecificationFile(NamedTuple):
+    """An imported file, its names, and the specification that is meant."""
+
+    file: File
+    namespace: Mapping[str, object]
+    spec: Specification
+
+    def locate(self, declaration: str) -> tuple[str, int | None]:
+        """Return the file and the line of a declaration; "" is the specification itself."""
+        path, line = self.spec.origins.get(declaration) or self.spec.origins[""]
+        if Path(path).is_relative_to(self.file.path.parent):
+            return self.file.show(Path(path)), line
+        return self.file.show(self.file.path), None
+
+    def explain(self, mistake: Mistake) -> InvalidInput:
+        """Return the mistake with its file and line."""
+        return InvalidInput(*self.locate(mistake.declaration), str(mistake))
+
+
+def names_file(name: str) -> bool:
+    """Whether the name is FILE.py or FILE.py:NAME, and not that of a specification that ships."""
+    return name.endswith(".py") or ".py:" in name
+
+
+def split_name(name: str) -> tuple[Path, str | None]:
+    """Split FILE.py[:NAME]."""
+    path, _, chosen = (name, "", "") if name.endswith(".py") else name.rpartition(":")
+    return Path(path), chosen or None
+
+
+@contextmanager
+def import_specification(name: str) -> Iterator[SpecificationFile]:
+    """Import FILE.py[:NAME]. Its mistakes and exceptions are InvalidInput, and its output goes to standard error."""
+    path, chosen = split_name(name)
+    file = File(path, MODULE)
+    with redirect_stdout(sys.stderr), file.imported() as module:
+        found = SpecificationFile(file, vars(module), choose_specification(file, vars(module), chosen))
+        try:
+            require_well_formed(found.spec)
+            yield found
+        except Mistake as mistake:
+            raise found.explain(mistake) from None
+
+
+def choose_specification(file: File, namespace: Mapping[str, object], chosen: str | None) -> Specification:
+    """Return the specification of this name, or else the only one. Those that the file imports count only if it declares none."""
+    specs = {name: value for name, value in namespace.items() if isinstance(value, Specification)}
+    if chosen is not None:
+        if chosen not in specs:
+            raise file.wrong(f"expected a Specification in the variable {chosen}{similar(chosen, specs)}")
+        return specs[chosen]
+    own = {name: spec for name, spec in specs.items() if Path(spec.origins[""][0]) == file.path}
+    distinct = {id(spec): name for name, spec in (own or specs).items()}
+    if not distinct:
+        raise file.wrong("expected a Specification in a variable of the file; found none", line=1)
+    first, *others = distinct.values()
+    if others:
+        line = specs[others[0]].origins[""][1] if own else 1
+        names = ", ".join(distinct.values())
+        raise file.wrong(f"expected one Specification, got {names}: choose one with {file.path.name}:{first}", line=line)
+    return specs[first]

@@ -1,0 +1,100 @@
+"""Counterexamples to a user's properties: in sentences, as a table for the report, and as a Run."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.run import Event, Header, write_run
+from kubeproof.conformance.run.verdict import steps_text
+from kubeproof.models.logic.counterexamples import Counterexample
+from kubeproof.models.logic.formulas import Variable
+from kubeproof.models.logic.lassos import Lasso
+from kubeproof.models.logic.pictures import draw_pictures, list_changes, list_values, write_state
+from kubeproof.models.logic.reachable import Violation
+from kubeproof.models.logic.satisfiable import Run, Step
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.structures import Structure
+from kubeproof.models.logic.theorems import Theorem
+
+
+def summarize(violation: Violation) -> str:
+    """Say in one sentence what is violated, for which elements, and by which steps."""
+    steps = violation.run.steps
+    when = f"after {steps_text(len(steps))}: {', '.join(map(_write_call, steps))}" if steps else "in an initial state"
+    return f"{violation.target.sentence} Violated{_write_for(violation.values)} {when}.".lstrip()
+
+
+def summarize_lasso(theorem: Theorem, lasso: Lasso) -> str:
+    """Say in one sentence which goal is missed, and by which steps."""
+    calls = [*map(_write_call, lasso.run.steps)]
+    stem = f"after {', '.join(calls[: lasso.stem])}" if lasso.stem else "from the start"
+    cycle = f"{', '.join(calls[lasso.stem :])} may repeat for ever" if calls[lasso.stem :] else "no fair action is enabled"
+    return f"{theorem.sentence} Violated{_write_for(lasso.values)}: {stem}, {cycle}."
+
+
+def narrate_run(spec: Specification, run: Run) -> list[str]:
+    """Describe the first state, each step with its changes, and the last state."""
+    lines = ["initially:", *_describe_state(spec, run.initial)]
+    lines += [f"{number}. {sentence}" for number, sentence in enumerate(_describe_steps(spec, run), start=1)]
+    return [*lines, "in the end:", *_describe_state(spec, run.states[-1])] if run.steps else lines
+
+
+def narrate_induction(spec: Specification, found: Counterexample) -> list[str]:
+    """Describe a counterexample to induction, with the whole state before the step."""
+    obligation = found.obligation
+    run = to_run(found)
+    lines = ["in this state, which may be unreachable:", *_describe_state(spec, run.initial), *_describe_steps(spec, run)]
+    own = obligation.variables[len(obligation.step.parameters) if obligation.step else 0 :]
+    how = "is then violated" if run.steps else "does not hold"
+    return [*lines, f"{obligation.target} {how}{_write_for({each: found.values[each] for each in own})}"]
+
+
+def to_run(found: Counterexample) -> Run:
+    """Return the state and the step of a counterexample to induction."""
+    action = found.obligation.step
+    if action is None or found.after is None:
+        return Run(found.before, ())
+    return Run(found.before, (Step(action.name, {each: found.values[each] for each in action.parameters}, found.after),))
+
+
+def tabulate(spec: Specification, run: Run) -> list[dict[str, object]]:
+    """Return each state with the step that leads to it. Tuples that are false throughout the run are omitted."""
+    states = [list_values(spec, state) for state in run.states]
+    names = [name for name in states[0] if any(state[name] is not False for state in states)]
+    steps = ["", *map(_write_call, run.steps)]
+    return [{"step": step, "state": {name: state[name] for name in names}} for step, state in zip(steps, states, strict=True)]
+
+
+def save_run(spec: Specification, name: str, run: Run) -> Path:
+    """Write the run of a property as a Run in a new temporary folder."""
+    events = [Event(action="initially", actor=spec.name, state=list_values(spec, run.initial))]
+    for step, sentence in zip(run.steps, _describe_steps(spec, run), strict=True):
+        arguments = {each.name: str(element) for each, element in step.arguments.items()} | {"sentence": sentence}
+        events.append(Event(action=step.action, actor=spec.name, args=arguments, state=list_values(spec, step.state)))
+    path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{name}.ndjson"
+    with replacing(str(path)) as file:
+        write_run(file, Header(system="specification", source=f"kubeproof prove {spec.name}"), events)
+    return path
+
+
+def _describe_state(spec: Specification, state: Structure) -> Iterable[str]:
+    return [*write_state(spec, state), *draw_pictures(spec, state)]
+
+
+def _describe_steps(spec: Specification, run: Run) -> Iterator[str]:
+    for before, step in zip(run.states, run.steps, strict=False):
+        changes = list_changes(spec, before, step.state)
+        effect = f"Now {', '.join(changes)}." if changes else "Nothing changes."
+        yield " ".join(filter(None, (f"{_write_call(step)}:", spec.actions[step.action].says, effect)))
+
+
+def _write_call(step: Step) -> str:
+    return f"{step.action}({', '.join(map(str, step.arguments.values()))})"
+
+
+def _write_for(values: Mapping[Variable, Any]) -> str:
+    return f" for {', '.join(f'{each.name}={element}' for each, element in values.items())}" if values else ""

@@ -1,0 +1,123 @@
+"""`--refines FILE.py[:NAME]`: a user's function from the states of a model to those of a specification.
+
+Such a file is a program, so only the command line and the configuration can name it, not a scenario file.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from contextlib import contextmanager, redirect_stdout
+from fractions import Fraction
+from itertools import product
+from typing import Any
+
+from kubeproof.conformance.explore.own_file import File, shortened
+from kubeproof.conformance.explore.plain import GlobalState
+from kubeproof.conformance.proofs.custom_file import SpecificationFile, choose_specification, split_name
+from kubeproof.conformance.refinement.whole import StateMapping
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.models.logic.formulas import Apply, Function, Real, Relation, Sort, Symbol
+from kubeproof.models.logic.mistakes import Mistake, require_well_formed
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.structures import Structure
+
+MODULE = "kubeproof_own_mapping"
+DEFAULT_NAME = "mapping"
+
+
+@contextmanager
+def import_mapping(name: str) -> Iterator[StateMapping]:
+    """Import the function, and the one specification that its file declares or imports. Mistakes are InvalidInput."""
+    path, chosen = split_name(name)
+    file = File(path, MODULE)
+    with redirect_stdout(sys.stderr), file.imported() as module:
+        function = vars(module).get(chosen or DEFAULT_NAME)
+        code = getattr(function, "__code__", None)
+        if function is None or code is None:
+            raise file.wrong(f"expected a function {chosen or DEFAULT_NAME}(components, messages)", line=1)
+        if code.co_argcount - len(function.__defaults__ or ()) != 2:
+            raise file.wrong(f"{code.co_name}: expected the parameters components and messages", line=code.co_firstlineno)
+        spec = choose_specification(file, vars(module), None)
+        try:
+            require_well_formed(spec)
+        except Mistake as mistake:
+            raise SpecificationFile(file, vars(module), spec).explain(mistake) from None
+
+        def reject(problem: str) -> InvalidInput:
+            return file.wrong(f"{code.co_name}: {problem}", line=code.co_firstlineno)
+
+        def abstract(state: GlobalState) -> Structure:
+            return _Reader(spec, reject).read(function(state.locals, tuple(each.message for each in state.messages)))
+
+        yield StateMapping(spec, abstract)
+
+
+class _Reader:
+    """Checks what a mapping returns: a dict with the elements of each sort, and the value of each symbol."""
+
+    def __init__(self, spec: Specification, reject: Callable[[str], InvalidInput]) -> None:
+        self._spec = spec
+        self._reject = reject
+        self._universes: dict[Sort, tuple[Any, ...]] = {}
+
+    def read(self, given: object) -> Structure:
+        """Return the state that the dict describes."""
+        if not isinstance(given, Mapping):
+            raise self._reject(f"expected a dict with each sort and symbol of {self._spec.name}, got {shortened(repr(given))}")
+        # `constant` returns a term, which stands for its symbol.
+        values = {key.symbol if isinstance(key, Apply) else key: value for key, value in given.items()}
+        sorts = [sort for sort in self._spec.sorts if sort is not Real]
+        missing = [sort.__name__ for sort in sorts if sort not in values]
+        missing += [symbol.name for symbol in self._spec.symbols if symbol not in values]
+        if missing:
+            raise self._reject(f"expected also these sorts and symbols as keys: {', '.join(missing)}")
+        self._universes = {sort: self._read_elements(sort, values[sort]) for sort in sorts}
+        return Structure.known(
+            self._universes,
+            {each: self._read_tuples(each, values[each]) for each in self._spec.symbols if isinstance(each, Relation)},
+            {each: self._read_values(each, values[each]) for each in self._spec.symbols if isinstance(each, Function)},
+        )
+
+    def _read_elements(self, sort: Sort, given: object) -> tuple[Any, ...]:
+        elements = tuple(given) if isinstance(given, Iterable) else ()
+        kinds = {type(each) for each in elements}
+        if kinds != {int} and (sort.ordered or kinds != {str}):
+            expected = "integers" if sort.ordered else "integers or strings"
+            raise self._reject(f"{sort.__name__}: expected one or more {expected}, got {shortened(repr(given))}")
+        return tuple(sorted(set(elements)))
+
+    def _read_tuples(self, relation: Relation, given: object) -> set[tuple[Any, ...]]:
+        if not relation.sorts and isinstance(given, bool):
+            return {()} if given else set()
+        if not relation.sorts or not isinstance(given, Iterable) or isinstance(given, Mapping | str):
+            expected = "a set of those for which it holds" if relation.sorts else "a bool"
+            raise self._reject(f"{relation.name}: expected {expected}, got {shortened(repr(given))}")
+        return {self._read_arguments(relation, each) for each in given}
+
+    def _read_values(self, function: Function, given: object) -> dict[tuple[Any, ...], Any]:
+        if not function.sorts:
+            return {(): self._read_element(function, function.result, given)}
+        if not isinstance(given, Mapping):
+            raise self._reject(f"{function.name}: expected a dict from arguments to values, got {shortened(repr(given))}")
+        values = {
+            self._read_arguments(function, at): self._read_element(function, function.result, each) for at, each in given.items()
+        }
+        for at in product(*(self._universes[sort] for sort in function.sorts)):
+            if at not in values:
+                raise self._reject(f"{function.name}: expected a value for {', '.join(map(repr, at))}")
+        return values
+
+    def _read_arguments(self, symbol: Symbol, given: object) -> tuple[Any, ...]:
+        at = given if isinstance(given, tuple) else (given,)
+        if len(at) != len(symbol.sorts):
+            raise self._reject(f"{symbol.name}: expected arguments ({symbol.signature()}), got {shortened(repr(given))}")
+        return tuple(self._read_element(symbol, sort, each) for sort, each in zip(symbol.sorts, at, strict=True))
+
+    def _read_element(self, symbol: Symbol, sort: Sort, given: object) -> Hashable:
+        is_whole = isinstance(symbol, Function) and symbol.whole
+        if sort is Real and isinstance(given, int if is_whole else int | Fraction):
+            return Fraction(given)
+        if sort is Real or given not in self._universes[sort]:
+            raise self._reject(f"{symbol.name}: expected an element of {sort.__name__}, got {shortened(repr(given))}")
+        return given

@@ -1,0 +1,230 @@
+"""Users' specifications: bugs are found, true properties are proven, and mistakes get their line."""
+
+import json
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.proofs import custom
+from kubeproof.conformance.proofs.work import How
+from kubeproof.conformance.run.limits import Limits
+from tests import commands
+
+HEAD = """from kubeproof.spec import *
+class Node(Element): "A process."
+s = Specification("s", "A test.", (Node, Real))
+a, b, c = (s.relation(name, Node) for name in "abc")
+s.init("none", forall(Node, lambda n: ~a(n) & ~b(n) & ~c(n)))
+"""
+LOCK = """@s.action
+def ask(do, n: Node):
+    do.require(forall(Node, lambda m: ~a(m)), "free")
+    do.add(a, n)
+@s.action
+def enter(do, n: Node):
+    do.require(a(n), "asked")
+    do.add(b, n)
+@s.invariant
+def alone(n: Node, m: Node):
+    return (b(n) & b(m)) >> (n == m)
+"""
+FOUR = """@s.action
+def join(do, n: Node):
+    do.add(a, n)
+@s.invariant
+def few(k: Node, l: Node, m: Node, n: Node):
+    return (a(k) & a(l) & a(m) & a(n)) >> ((k == l) | (k == m) | (k == n) | (l == m) | (l == n) | (m == n))
+"""
+COUNTER = """count = s.function("count", to=Real)
+s.init("zero", count() == 0)
+@s.action
+def tick(do):
+    do.require(count() < 20, "below")
+    do.assign(count, (), count() + 1)
+@s.invariant
+def small():
+    return count() < 20
+"""
+EPOCHS = """from kubeproof.spec import *
+class Node(Element): "A process."
+class Epoch(Element, ordered=True): "A number."
+s = Specification("s", "A test.", (Node, Epoch))
+leads, granted = s.relation("leads", Node), s.relation("granted", Node, Epoch)
+epoch, latest = s.function("epoch", Node, to=Epoch), s.function("latest", to=Epoch)
+s.init("none", forall(Node, Epoch, lambda n, e: ~leads(n) & ~granted(n, e)))
+@s.action
+def grant(do, n: Node, e: Epoch):
+    do.require(latest() < e, "new")
+    do.assign(latest, (), e)
+    do.add(granted, n, e)
+@s.action
+def lead(do, n: Node, e: Epoch):
+    do.require(granted(n, e), "granted")
+    do.assign(epoch, (n,), e)
+    do.add(leads, n)
+@s.invariant
+def one_in_each_epoch(n: Node, m: Node):
+    return (leads(n) & leads(m) & (epoch(n) == epoch(m))) >> (n == m)
+"""
+LEASE = """now, expiry = s.function("now", to=Real), s.function("expiry", to=Real)
+until = s.function("until", Node, to=Real)
+@s.action
+def wait(do, later: Real):
+    do.require(now() < later, "forward")
+    do.assign(now, (), later)
+@s.action
+def acquire(do, n: Node):
+    do.require(expiry() <= now(), "expired")
+    do.assign(expiry, (), now() + 15)
+    do.assign(until, (n,), now() + 10)
+    do.add(a, n)
+@s.invariant
+def alone(n: Node, m: Node):
+    return (a(n) & a(m) & (now() < until(n)) & (now() < until(m))) >> (n == m)
+"""
+QUEUE = """s.finite(Node)
+@s.action
+def submit(do, n: Node):
+    do.add(a, n)
+    do.add(b, n)
+@s.action
+def work(do, n: Node):
+    do.require(b(n), "queued")
+    do.remove(a, n)
+    do.remove(b, n)
+@s.invariant
+def queued(n: Node):
+    return b(n) >> a(n)
+live = Liveness(s)
+live.stop("submit")
+live.fair("work", each="n")
+live.settles("done", "All is done.", ~exists(Node, a), rank=[those(Node, a)], helpful={"work": lambda n: a(n)})
+"""
+
+
+@pytest.fixture
+def prove(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setattr(custom, "SHORT_SEARCH_S", 0.1)
+
+    def prove(text):
+        path = tmp_path / "mine.py"
+        path.write_text(text)
+        results = custom.prove_file(str(path), None, How(), Limits())
+        return {result.subject.removeprefix(str(path)).strip(): result for result in results}
+
+    return prove
+
+
+def verdicts(results):
+    return {result.verdict for result in results.values()}
+
+
+@pytest.mark.parametrize(
+    ("text", "name", "steps"),
+    [
+        (HEAD + LOCK.replace("forall(Node, lambda m: ~a(m))", "~a(n)"), "alone", 4),
+        (HEAD + FOUR, "few", 4),
+        (HEAD + COUNTER, "small", 20),
+        (EPOCHS.replace("latest() < e", "latest() <= e"), "one_in_each_epoch", 4),
+        (HEAD + LEASE.replace("+ 10", "+ 16"), "alone", 3),
+        (HEAD + LOCK + "@s.step()\ndef stays(n: Node, after):\n    return after(b(n)) >> b(n)\n", "stays", 2),
+        (HEAD + LOCK + "@s.invariant\ndef wrong(n: Node):\n    return a(n)\n", "wrong", 0),
+    ],
+    ids=["guard", "four elements", "deep", "functions", "numbers", "step", "initially"],
+)
+def test_a_bug_comes_with_a_shortest_run(prove, text, name, steps):
+    result = prove(text)[name]
+    assert (result.verdict, result.property, result.details["steps"]) == ("violated", name, steps)
+    with open(result.details["counterexample"]) as run:
+        assert len(run.readlines()) == steps + 2
+
+
+@pytest.mark.parametrize("text", [HEAD + LOCK, EPOCHS, HEAD + LEASE], ids=["relations", "functions", "numbers"])
+def test_a_strengthening_can_be_pasted(prove, text):
+    results = prove(text)
+    assert verdicts(results) == {"holds"}
+    [source] = {result.details["strengthening"] for result in results.values() if "strengthening" in result.details}
+    pasted = prove(text + source)
+    assert verdicts(pasted) == {"holds"}
+    assert not any("strengthening" in result.details for result in pasted.values())
+
+
+def test_a_false_invariant_neither_proves_nor_hides_another(prove):
+    false = "@s.invariant\ndef idle(n: Node):\n    return ~a(n)\n"
+    results = prove(HEAD + LOCK + false)
+    assert (results["idle"].verdict, results["alone"].verdict) == ("violated", "holds")
+    assert "idle" not in results["alone"].details["rests_on"]
+    assert verdicts(prove(HEAD + LOCK.replace("forall(Node, lambda m: ~a(m))", "~a(n)") + false)) == {"violated"}
+
+
+def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypatch):
+    monkeypatch.setattr(custom, "LONG_SEARCH_S", 0.1)
+    result = prove(HEAD + COUNTER.replace("20", "1000"))["small"]
+    assert (result.verdict, result.details["counterexample"]) == ("unknown", None)
+    assert "not inductive (tick: small)" in result.message
+    assert {"a", "b", "c", "count"} <= {line.split()[0] for line in result.details["picture"]}
+
+
+def test_a_theorem_is_proven_and_a_lost_wake_up_gets_a_lasso(prove):
+    assert prove(HEAD + QUEUE)["done"].verdict == "unknown"
+    queue = QUEUE.replace("b(n) >> a(n)", "iff(a(n), b(n))")
+    results = prove(HEAD + queue)
+    assert verdicts(results) == {"holds"}
+    assert results["done"].details["liveness"]
+    lost = prove(HEAD + QUEUE.replace("    do.remove(a, n)\n", ""))["done"]
+    assert lost.verdict == "violated"
+    assert "after submit(n1), work(n1), no fair action is enabled" in lost.message
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "says"),
+    [
+        (HEAD + "def broken(:\n", 6, "expected Python"),
+        (HEAD + "\0", 1, "binary"),
+        (HEAD + "raise SystemExit\n", 6, "SystemExit"),
+        (HEAD + LOCK.replace("b(n) & b(m)", "b(n) and b(m)"), 16, "write & | ~"),
+        (HEAD + LOCK.replace("~a(m)", "not a(m)"), 8, "write & | ~"),
+        (HEAD + LOCK.replace("do.add(a, n)", "do.add(a, number(1))"), 9, "expected sort node"),
+        (HEAD + LOCK.replace("do.add(a, n)", "do.add(a(n))"), 9, "write do.add(relation, x)"),
+        (HEAD + LOCK.replace("do.add(a, n)", "return a(n)"), 6, "returns nothing"),
+        (HEAD + LOCK.replace("enter(do, n: Node", "enter(do, e: Element, n: Node"), 10, "does not list Element"),
+        (HEAD + LOCK + "@s.step()\ndef late(n: Node, after):\n    return after(a(n)) or a(n)\n", 19, "write & | ~"),
+        (HEAD + "s.init('none', TRUE)\n", 6, "twice"),
+        ("x = 1\n", 1, "expected a Specification"),
+        (HEAD + "t = Specification('t', '', ())\n", 6, "choose one with mine.py:s"),
+        (HEAD, 3, "nothing to prove"),
+        (HEAD + LOCK + "s.init('some', exists(Node, a))\n", 17, "init some: no state satisfies it"),
+        (HEAD + LOCK + "s.axiom('odd', FALSE, '')\n", 17, "axiom odd: no state satisfies it"),
+        (HEAD + LOCK.replace('a(n), "asked"', 'c(n), "asked"'), 10, "action enter: its guards hold in no reachable state"),
+        (HEAD + LOCK.replace("(n == m)", "b(n)"), 14, "true in every state"),
+    ],
+    ids=lambda value: value if isinstance(value, str) and "\n" not in value else "",
+)
+def test_a_mistake_gets_its_line(prove, text, line, says):
+    [result] = prove(text).values()
+    assert result.verdict == "invalid"
+    assert f"mine.py:{line}: " in result.message
+    assert says in result.message
+
+
+def test_the_commands_take_a_file(tmp_path):
+    (tmp_path / "good.py").write_text(HEAD + LOCK + "print('noise')\n")
+    (tmp_path / "bad.py").write_text(HEAD + FOUR)
+    (tmp_path / "kubeproof.toml").write_text('prove = ["*.py", "missing.py"]\n')
+    variables = {"TMPDIR": str(tmp_path)}
+    done = commands.run(["verify", "--json", "--report", "page.html"], tmp_path, variables)
+    found = {each["subject"]: each["verdict"] for each in map(json.loads, done.stdout.splitlines())}
+    assert (found["bad.py few"], found["good.py alone"], found["missing.py"]) == ("violated", "holds", "invalid")
+    assert done.returncode == 1
+    assert "4. join(" in (tmp_path / "page.html").read_text().partition('<div class="states">')[2].partition("</table>")[0]
+    assert "Action enter(n: node)" in commands.run(["spec", "good.py"], tmp_path, variables).stdout
+    assert commands.run(["spec", "missing.py"], tmp_path, variables).returncode == 3
+    mutants = commands.run(["prove", "good.py", "--mutants", "--jobs", "1"], tmp_path, variables)
+    assert "without ask.free" in mutants.stdout
+
+
+def test_python_takes_a_file(tmp_path):
+    (tmp_path / "mine.py").write_text(HEAD + LOCK)
+    [result] = kubeproof.prove(tmp_path / "mine.py", only="alone")
+    assert "@s.invariant" in result.require("alone").strengthening
