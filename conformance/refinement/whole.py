@@ -19,7 +19,7 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.formulas import Function, Real, Relation, Variable
+from kubeproof.models.logic.formulas import Real, Variable
 from kubeproof.models.logic.pictures import list_changes, write_state
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
@@ -104,22 +104,22 @@ class _Explainer:
 
     def explain(self, before: Structure, later: Structure) -> tuple[str, ...] | None:
         """Return the names of the fewest actions: none for a stutter, and None if there are no such actions."""
-        key = self._identify(before), self._identify(later)
+        key = before.identify(), later.identify()
         if key not in self._known:
             self._known[key] = self._search(before, later)
         return self._known[key]
 
     def _search(self, before: Structure, later: Structure) -> tuple[str, ...] | None:
-        goal = self._identify(later)
-        paths: dict[Hashable, tuple[str, ...]] = {self._identify(before): ()}
-        todo = deque([(before, paths[self._identify(before)])])
+        goal = later.identify()
+        paths: dict[Hashable, tuple[str, ...]] = {before.identify(): ()}
+        todo = deque([(before, paths[before.identify()])])
         while todo and goal not in paths:
             self._limits.check()
             state, path = todo.popleft()
             for action, arguments in self._list_calls(state, later):
                 if all(enabled(action, state, arguments).values()):
                     reached = after(action, state, arguments)
-                    if (key := self._identify(reached)) not in paths:
+                    if (key := reached.identify()) not in paths:
                         paths[key] = (*path, action.name)
                         if len(paths[key]) < ACTIONS_MAX:
                             todo.append((reached, paths[key]))
@@ -129,7 +129,7 @@ class _Explainer:
         """Name the action that has this effect and the guards that forbid it, or else the effect."""
         refusals = []
         for action, arguments in self._list_calls(before, later):
-            if self._identify(after(action, before, arguments)) == self._identify(later):
+            if after(action, before, arguments).identify() == later.identify():
                 failed = [guard for guard, holds in enabled(action, before, arguments).items() if not holds]
                 call = f"{action.name}({', '.join(map(str, arguments.values()))})"
                 refusals.append((len(failed), f"{call} is not possible: its guard {' and '.join(failed)} does not hold"))
@@ -147,11 +147,6 @@ class _Explainer:
             ]
             for elements in product(*choices):
                 yield action, dict(zip(action.parameters, elements, strict=True))
-
-    def _identify(self, state: Structure) -> Hashable:
-        relations = [frozenset(state.true[each]) for each in self._spec.symbols if isinstance(each, Relation)]
-        values = [frozenset(state.values[each].items()) for each in self._spec.symbols if isinstance(each, Function)]
-        return (*(frozenset(elements) for elements in state.universes.values()), *relations, *values)
 
 
 def _list_numbers(before: Structure, later: Structure) -> list[Any]:

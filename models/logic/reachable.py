@@ -3,21 +3,26 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.counterexamples import ReadersDisagree
-from kubeproof.models.logic.evaluator import evaluate, solutions
-from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, Variable
+from kubeproof.models.logic.evaluator import after, evaluate, solutions
+from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, Real, Variable
 from kubeproof.models.logic.grounded import either
 from kubeproof.models.logic.rewriting import Updates
-from kubeproof.models.logic.satisfiable import Run
+from kubeproof.models.logic.satisfiable import Run, Step
 from kubeproof.models.logic.specification import Kind, Property, Specification
+from kubeproof.models.logic.structures import Structure
 from kubeproof.models.logic.unrolling import Sizes, Unrolling, list_sizes
 
 STEPS_MAX = 60
+STATES_MAX = 50_000
 SLICE_S = 0.2
 """The least time that one call of the solver gets."""
 
@@ -50,14 +55,20 @@ class NeverTaken(Property):
 def find_violation(spec: Specification, run: Run, target: Property) -> Violation | None:
     """Evaluate a property in the last state of a run, or a property of steps in its last step."""
     if target.kind is not Kind.STEP:
-        body, state, arguments = target.holds(), run.states[-1], {}
+        found = solutions(_negate(target.holds()), target.variables, run.states[-1], {})
     elif run.steps:
         last = run.steps[-1]
-        body, state, arguments = target.across(spec.actions[last.action].updates), run.states[-2], dict(last.arguments)
+        found = solutions(
+            _negate(target.across_action(spec.actions[last.action])), target.variables, run.states[-2], last.arguments
+        )
     else:
         return None
-    found = solutions(~body, target.variables, state, arguments)
     return Violation(target, run, dict(zip(target.variables, min(found), strict=True))) if found else None
+
+
+@lru_cache(maxsize=1000)  # the evaluator compiles each formula once, by its identity
+def _negate(formula: Formula) -> Formula:
+    return ~formula
 
 
 class Instance:
@@ -69,6 +80,11 @@ class Instance:
         self.spent_s = 0.0
         for formula in spec.initially.values():
             self.runs.assume(self.runs.formula(formula))
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether longer runs are not worth a search."""
+        return self.searched >= STEPS_MAX
 
     def advance(self, targets: Sequence[Property]) -> Run | None:
         """Search the runs of the next length for a violation, at most as long as all earlier searches together."""
@@ -86,8 +102,73 @@ class Instance:
         return run
 
 
+class Enumeration:
+    """The states of one size that are reachable from one initial state, breadth first, by the evaluator alone.
+
+    A solver is slow to rule out all orders of independent steps, so it misses deep bugs even among few states.
+    """
+
+    def __init__(self, spec: Specification, sizes: Sizes) -> None:
+        self._spec = spec
+        self._sizes = sizes
+        self._guards = list_finite_guards(spec)
+        self._todo: deque[Run] = deque()
+        self._visited: set[Hashable] = set()
+        self.is_finished = False
+        self.spent_s = 0.0
+
+    def advance(self, targets: Sequence[Property]) -> Run | None:
+        """Visit states for a slice of time."""
+        started = time.process_time()
+        if not self._visited:
+            self._start()
+        found = None
+        while self._todo and found is None and time.process_time() < started + SLICE_S / 4:
+            found = self._expand(targets)
+        self.is_finished = not self._todo or len(self._visited) > STATES_MAX
+        self.spent_s += time.process_time() - started
+        return found
+
+    def _start(self) -> None:
+        states = Unrolling(self._spec, self._sizes)
+        with suppress(TimeoutError):
+            if start := states.find([*map(states.formula, self._spec.initially.values())], SLICE_S):
+                self._visited.add(start.initial.identify())
+                self._todo.append(start)
+
+    def _expand(self, targets: Sequence[Property]) -> Run | None:
+        """Take all steps from the next state. After a violation that state remains, since it may lead to others."""
+        run = self._todo[0]
+        for step in list_steps(self._guards, run.states[-1]):
+            longer = Run(run.initial, (*run.steps, step))
+            key = step.state.identify()
+            is_new = key not in self._visited
+            if any(find_violation(self._spec, longer, target) for target in targets if is_new or target.kind is Kind.STEP):
+                return longer
+            if is_new:
+                self._visited.add(key)
+                self._todo.append(longer)
+        self._todo.popleft()
+        return None
+
+
+def list_finite_guards(spec: Specification) -> dict[Action, Formula]:
+    """Return the guard of each action whose arguments can be listed."""
+    return {
+        action: action.guard() for action in spec.actions.values() if all(each.sort is not Real for each in action.parameters)
+    }
+
+
+def list_steps(guards: Mapping[Action, Formula], state: Structure) -> Iterator[Step]:
+    """Yield the steps of these actions from a state, always in the same order."""
+    for action, guard in guards.items():
+        for elements in sorted(solutions(guard, action.parameters, state, {})):
+            arguments = dict(zip(action.parameters, elements, strict=True))
+            yield Step(action.name, arguments, after(action, state, arguments))
+
+
 class Search:
-    """Finds a violation of each property that has a short one with few elements. It is a shortest one for these elements.
+    """Finds a violation of each property that has a short one with few elements. Runs are searched in the order of their length.
 
     All sizes share the time, so that neither a deep bug nor one that needs many elements is starved by the other kind.
     """
@@ -96,6 +177,7 @@ class Search:
         self._spec = spec
         self._check_limits = check_limits
         self._instances = [Instance(spec, sizes) for sizes in list_sizes(spec)]
+        self._enumerations = [Enumeration(spec, sizes) for sizes in list_sizes(spec)]
 
     def find(self, list_targets: Callable[[], Sequence[Property]], budget_s: float) -> Iterator[Violation]:
         """Search for some processor time; a later call resumes. The targets must lose each violated one, and never gain any."""
@@ -105,12 +187,13 @@ class Search:
             if (run := instance.advance(targets)) is not None:
                 yield from self._confirm(run, targets)
 
-    def _choose_instance(self) -> Instance | None:
+    def _choose_instance(self) -> Instance | Enumeration | None:
         """Prefer small sizes, whose runs are easier to read."""
-        costs = {
+        costs: dict[Instance | Enumeration, float] = {
             instance: (instance.spent_s + 0.02 * place) * (2 + place)
-            for place, instance in enumerate(self._instances)
-            if instance.searched < STEPS_MAX
+            for place, pair in enumerate(zip(self._instances, self._enumerations, strict=True))
+            for instance in pair
+            if not instance.is_finished
         }
         return min(costs, key=costs.__getitem__, default=None)
 

@@ -110,6 +110,16 @@ class Property:
     def _closed(self) -> Formula:
         return closed(self.variables, self.holds())
 
+    def across_action(self, action: Action) -> Formula:
+        """Return `across` for an action. Every call returns the same object, because translations are cached by identity."""
+        if action not in self._across:
+            self._across[action] = self.across(action.updates)
+        return self._across[action]
+
+    @cached_property
+    def _across(self) -> dict[Action, Formula]:
+        return {}
+
     def across(self, updates: Updates) -> Formula:
         """Return the body for the state after a step with these updates, in terms of the state before it."""
         if isinstance(self.body, Formula):

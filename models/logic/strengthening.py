@@ -13,10 +13,10 @@ from itertools import count
 from random import Random
 
 from kubeproof.models.logic.candidates import Candidates, count_rows
-from kubeproof.models.logic.evaluator import after, evaluate, solutions
-from kubeproof.models.logic.formulas import FALSE, Real
+from kubeproof.models.logic.evaluator import evaluate
+from kubeproof.models.logic.formulas import FALSE
 from kubeproof.models.logic.grounded import Condition, either
-from kubeproof.models.logic.reachable import find_violation
+from kubeproof.models.logic.reachable import find_violation, list_finite_guards, list_steps
 from kubeproof.models.logic.satisfiable import Run
 from kubeproof.models.logic.specification import Kind, Property, Specification
 from kubeproof.models.logic.structures import Structure
@@ -101,8 +101,7 @@ class _Houdini:
         self._kept = list(spec.properties.values())
         self._clauses: list[Property] = []
         self._random = Random(0)
-        finite = [action for action in spec.actions.values() if all(each.sort is not Real for each in action.parameters)]
-        self._guards = {action: action.guard() for action in finite}
+        self._guards = list_finite_guards(spec)
 
     def run(self) -> tuple[list[Property], list[Property]]:
         """Return the properties that remain, and the clauses that they need."""
@@ -147,13 +146,8 @@ class _Houdini:
         """Yield the state and those of a random run from it, which is cheaper than a call of the solver for each."""
         yield state
         for _ in range(WALK_STEPS):
-            calls = [
-                (action, at)
-                for action, guard in self._guards.items()
-                for at in sorted(solutions(guard, action.parameters, state, {}))
-            ]
-            if not calls:
+            steps = [*list_steps(self._guards, state)]
+            if not steps:
                 return
-            action, elements = self._random.choice(calls)
-            state = after(action, state, dict(zip(action.parameters, elements, strict=True)))
+            state = self._random.choice(steps).state
             yield state

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from itertools import product
@@ -109,6 +109,12 @@ class Structure:
     def is_known(self) -> bool:
         """Whether the state was created without unknown parts."""
         return self.true is self.possible
+
+    def identify(self) -> Hashable:
+        """Return a value that is equal for equal known states of one specification."""
+        relations = frozenset((relation, frozenset(tuples)) for relation, tuples in self.true.items())
+        values = frozenset((function, frozenset(values.items())) for function, values in self.values.items())
+        return relations, values, frozenset((sort, frozenset(elements)) for sort, elements in self.universes.items())
 
 
 class View:

@@ -126,12 +126,13 @@ def verdicts(results):
         (HEAD + LOCK.replace("forall(Node, lambda m: ~a(m))", "~a(n)"), "alone", 4),
         (HEAD + FOUR, "few", 4),
         (HEAD + COUNTER, "small", 20),
+        (HEAD + COUNTER.replace("20", "100"), "small", 100),
         (EPOCHS.replace("latest() < e", "latest() <= e"), "one_in_each_epoch", 4),
         (HEAD + LEASE.replace("+ 10", "+ 16"), "alone", 3),
         (HEAD + LOCK + "@s.step()\ndef stays(n: Node, after):\n    return after(b(n)) >> b(n)\n", "stays", 2),
         (HEAD + LOCK + "@s.invariant\ndef wrong(n: Node):\n    return a(n)\n", "wrong", 0),
     ],
-    ids=["guard", "four elements", "deep", "functions", "numbers", "step", "initially"],
+    ids=["guard", "four elements", "deep", "deeper than the solver", "functions", "numbers", "step", "initially"],
 )
 def test_a_bug_comes_with_a_shortest_run(prove, text, name, steps):
     result = prove(text)[name]
@@ -160,7 +161,7 @@ def test_a_false_invariant_neither_proves_nor_hides_another(prove):
 
 def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypatch):
     monkeypatch.setattr(custom, "LONG_SEARCH_S", 0.1)
-    result = prove(HEAD + COUNTER.replace("20", "1000"))["small"]
+    result = prove(HEAD + COUNTER.replace("20", "1000000"))["small"]
     assert (result.verdict, result.details["counterexample"]) == ("unknown", None)
     assert "not inductive (tick: small)" in result.message
     assert {"a", "b", "c", "count"} <= {line.split()[0] for line in result.details["picture"]}
