@@ -1,12 +1,14 @@
 """What the tests of an operator cost, and whether their results are stable: `operator_speed.py PLAN [OPTIONS] -- COMMAND...`.
 
 Wanted: at most 0.3 processor seconds for a test of a tiny operator, and 1.5 for RabbitMQ's; the same groups in ten campaigns; and
-no alarm in 1,000 runs without a fault, also with `--busy`. The exit code is 1 if groups differ, or if there is an alarm.
+no alarm in 1,000 runs without a fault, also with `--busy`. Against a `--baseline`, a run may cost as much and a campaign twice
+as much. The exit code is 1 if groups differ, or if there is an alarm.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import re
 import subprocess
@@ -67,6 +69,25 @@ def campaigns_agree(file: str, command: Sequence[str], options: Options, count: 
     return len(results) <= 1
 
 
+def compare_costs(file: str, command: Sequence[str], baseline: str) -> None:
+    """Run a whole campaign with another installation and with this one, and print the ratios of their processor times."""
+    costs = []
+    for program in ([baseline], [sys.executable, "-m", "kubeproof"]):
+        before = processor_s()
+        done = subprocess.run([*program, "operator", file, "--json", "--", *command], stdout=subprocess.PIPE, check=False)
+        spent_s = processor_s() - before
+        result = json.loads(done.stdout)
+        if not result.get("runs"):
+            raise InvalidInput(program[0], None, result["message"])
+        run_s = result["processor_seconds"] / result["runs"]
+        print(
+            f"{program[0]}: {result['verdict']}, {result['tests']} tests; {run_s:.2f} s a run, {spent_s:.1f} s in all", flush=True
+        )
+        costs.append((run_s, spent_s))
+    run_ratio, campaign_ratio = (new / old for old, new in zip(*costs, strict=True))
+    print(f"against the baseline a run costs {run_ratio:.2f} times as much, and the campaign {campaign_ratio:.2f} times")
+
+
 def alarms(file: str, command: Sequence[str], options: Options, count: int) -> int:
     """Learn the expected states as a campaign does. Then compare further runs without a fault, and count those that differ.
 
@@ -106,6 +127,9 @@ def main() -> int:
     parser.add_argument("command", nargs="+", help="starts the operator")
     parser.add_argument("--campaigns", type=int, default=1, metavar="N", help="run the plan's tests N times")
     parser.add_argument("--comparisons", type=int, default=0, metavar="N", help="compare N runs without a fault")
+    parser.add_argument(
+        "--baseline", metavar="KUBEPROOF", help="only compare the cost of a campaign with that of this executable"
+    )
     parser.add_argument("--busy", action="store_true", help="keep all processors busy meanwhile")
     parser.add_argument("--only", type=re.compile, metavar="REGEX", help="run only the tests whose names match")
     parser.add_argument("--jobs", type=int, metavar="N", help="run N tests at a time")
@@ -115,6 +139,9 @@ def main() -> int:
     given = parser.parse_args()
     options = Options(only=given.only, jobs=given.jobs)
     try:
+        if given.baseline:
+            compare_costs(given.plan, given.command, given.baseline)
+            return 0
         with busy(available_processors() if given.busy else 0):
             agree = campaigns_agree(given.plan, given.command, options, given.campaigns)
             found = alarms(given.plan, given.command, options, given.comparisons) if given.comparisons else 0
