@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.recorded import MISSING, TESTDATA
+
 # Several parts of the tests share two cores, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
@@ -17,3 +19,9 @@ def compiled_search() -> None:
     from kubeproof.conformance.scenarios.explore import explore
 
     explore("two-phase-commit", (), Limits())
+
+
+def pytest_terminal_summary(terminalreporter) -> None:
+    """A test that has a case for each recording has no case without them, and pytest would not mention it."""
+    if not TESTDATA.is_dir():
+        terminalreporter.write_line(MISSING)

@@ -17,13 +17,14 @@ from kubeproof.conformance.scenarios.project import read_project
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.raft.interaction import run_file
+from tests.recorded import TESTDATA
 
 COUNTS = [pytest.param(25, id="few"), pytest.param(7_000, id="many", marks=pytest.mark.slow)]
 """The number of damaged copies of each file. Many are 10^5 for all files together, which take 40 minutes."""
 SIZE_MAX = 40_000
 SLOWEST_S = 20
 ROOT = Path(__file__).parents[3]
-GIVEN = ROOT.parent / "shared" / "testdata"
+GIVEN = TESTDATA
 VALUES = [
     b"null",
     b"-1",

@@ -28,9 +28,10 @@ from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.plan import plan_from, varied_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
+from tests.recorded import TESTDATA, needs_recordings
 
 ROOT = Path(__file__).parents[3]
-STORED = ROOT.parent / "shared" / "testdata" / "stored"
+STORED = TESTDATA / "stored"
 GOOD = ROOT / "traces" / "good-plain.ndjson"
 OF_EACH_SYSTEM = (
     "backup-without-bump",
@@ -261,7 +262,7 @@ def test_the_same_words_with_other_numbers_are_found(tmp_path: Path, counterexam
     assert (result.verdict, "revision 7" in result.message) == (Verdict.VIOLATED, True)
 
 
-@pytest.mark.skipif(not STORED.is_dir(), reason="the files of earlier versions are not at ../shared/testdata/stored")
+@needs_recordings
 def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.MonkeyPatch) -> None:
     with (STORED / "EXPECTED.tsv").open() as file:
         rows = [row for row in csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE) if row["command"] == "replay"]
@@ -275,7 +276,7 @@ def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not STORED.is_dir(), reason="the files of earlier versions are not at ../shared/testdata/stored")
+@needs_recordings
 def test_all_files_of_earlier_versions_open() -> None:
     environment = os.environ | {"KUBEPROOF": str(Path(sys.executable).with_name("kubeproof"))}
     done = subprocess.run([STORED / "judge"], env=environment, capture_output=True, text=True, check=False)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -11,8 +10,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
 from tests.conformance.schedule.test_schedule import listed, node, pod
+from tests.recorded import TESTDATA, needs_recordings
 
-FIELD = Path(__file__).parents[4] / "shared" / "testdata" / "field" / "schedule"
+FIELD = TESTDATA / "field" / "schedule"
 NOW = "2026-01-01T00:00:00Z"
 
 
@@ -229,7 +229,7 @@ def test_claim_templates(placed, mode, replicas, verdict):
     assert result.verdict.value == verdict, result.message
 
 
-@pytest.mark.skipif(not FIELD.is_dir(), reason="the saved cluster is not at ../shared/testdata/field")
+@needs_recordings
 @pytest.mark.parametrize(
     ("name", "fits"),
     [

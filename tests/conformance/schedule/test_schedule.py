@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-from pathlib import Path
 
 import pytest
 import yaml
@@ -15,8 +14,9 @@ from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.schedule.table import table
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = sorted((Path(__file__).parents[4] / "shared" / "testdata" / "kubernetes").glob("*/final-*.json.gz"))
+GIVEN = sorted((TESTDATA / "kubernetes").glob("*/final-*.json.gz"))
 
 
 def node(name, cpu="2", **spec):
@@ -206,7 +206,7 @@ def test_what_the_files_lack_is_named(tmp_path):
     assert result.message.endswith("(the files have no persistentvolumeclaims, persistentvolumes)")
 
 
-@pytest.mark.skipif(not GIVEN, reason="the recorded clusters are not at ../shared/testdata/kubernetes")
+@needs_recordings
 def test_pods_of_recorded_clusters():
     for path in GIVEN[::10]:
         with gzip.open(path) as file:

@@ -17,8 +17,9 @@ from kubeproof.conformance.systems.jepsen.edn import Keyword, read
 from kubeproof.conformance.systems.jepsen.entries import logged_entries
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 from tests.conformance.histories.wing_gong import is_linearizable
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[5] / "shared" / "testdata" / "histories"
+GIVEN = TESTDATA / "histories"
 TYPES = "invoke", "ok", "fail", "info"
 FUNCTIONS = {"register": ("read", "write", "cas"), "log": ("get", "put", "append"), "transactions": ("txn",)}
 
@@ -140,7 +141,7 @@ def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not GIVEN.is_dir(), reason="porcupine's histories are not at ../shared/testdata/histories")
+@needs_recordings
 def test_edits_of_recorded_histories(tmp_path: Path) -> None:
     appends = [{str(key): each for key, each in entry.items()} for _, entry in read((GIVEN / "kv" / "c01-ok.txt").read_text())]
     mutate(tmp_path / "history", appends, 5)

@@ -13,8 +13,9 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from tests.recorded import TESTDATA
 
-GIVEN = Path(__file__).parents[5] / "shared" / "testdata" / "etcd"
+GIVEN = TESTDATA / "etcd"
 ABSENT = pytest.mark.skipif(not GIVEN.exists(), reason=f"no recordings of real servers in {GIVEN}")
 
 Line = dict[str, Any]

@@ -4,19 +4,17 @@ from __future__ import annotations
 
 import gzip
 import json
-from pathlib import Path
 from random import Random
 from typing import Any
-
-import pytest
 
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.built_in import AUTOUPDATE
 from kubeproof.tests.impl.apiserver.client import Client
+from tests.recorded import TESTDATA, needs_recordings
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
-GIVEN = Path(__file__).parents[5] / "shared" / "testdata" / "kubernetes-answers" / "extensions" / "built-in-roles.json.gz"
+GIVEN = TESTDATA / "kubernetes-answers" / "extensions" / "built-in-roles.json.gz"
 SINCE_1_34 = {
     "system:aggregate-to-edit": {"events.k8s.io events"},
     "system:aggregate-to-view": {"events.k8s.io events"},
@@ -37,7 +35,7 @@ def permissions(role: Any) -> set[tuple[str, str, str]]:
     }
 
 
-@pytest.mark.skipif(not GIVEN.exists(), reason="the roles of a real server are not at ../shared/testdata/kubernetes-answers")
+@needs_recordings
 def test_they_are_those_of_a_real_server() -> None:
     client = Client(access=Access("RBAC"))
     own = {

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-from pathlib import Path
 
 import pytest
 
@@ -12,8 +11,9 @@ from tests.impl.scheduler.naive.cluster import Cluster
 from tests.impl.scheduler.naive.decisions import refusals
 from tests.impl.scheduler.naive.objects import name
 from tests.impl.scheduler.naive.scores import SCORES, scores
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[5] / "shared" / "testdata" / "kubernetes-answers" / "scheduler"
+GIVEN = TESTDATA / "kubernetes-answers" / "scheduler"
 FILES = [path for path in sorted(GIVEN.glob("*.jsonl.gz")) if not path.name.startswith(("edited-", "sequences"))]
 
 
@@ -23,7 +23,7 @@ def cases(path):
         return [json.loads(line) for line in lines]
 
 
-@pytest.mark.skipif(not FILES, reason="the recorded decisions are not at ../shared/testdata/kubernetes-answers")
+@needs_recordings
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
 def test_recorded_decisions(path):
     for case in cases(path):

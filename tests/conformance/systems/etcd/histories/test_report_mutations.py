@@ -23,8 +23,9 @@ from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outc
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, called
 from tests.conformance.systems.etcd.histories.random_etcd import Clients, Etcd
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[6] / "shared" / "testdata" / "etcd" / "runs" / "s01-kill-leader-36"
+GIVEN = TESTDATA / "etcd" / "runs" / "s01-kill-leader-36"
 STEP = 10
 """The time from one call to the next."""
 TIMES = "Call", "Return", "Time"
@@ -162,7 +163,7 @@ def test_edits(tmp_path: Path, seeds: list[int], each: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not GIVEN.is_dir(), reason="the reports of a real etcd are not at ../shared/testdata/etcd/runs")
+@needs_recordings
 def test_edits_of_a_recorded_report(tmp_path: Path) -> None:
     """Only responses are edited: no oracle can order these operations, to tell which other requests would fit."""
     paths = [path for name in ("operations", "serializable", "watch") for path in files_of(GIVEN, f"{name}.json")]

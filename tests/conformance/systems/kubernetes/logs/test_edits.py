@@ -4,15 +4,15 @@ import gzip
 import json
 import re
 from collections import Counter
-from pathlib import Path
 from random import Random
 
 import pytest
 
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 from tests.conformance.systems.kubernetes.logs.edits import checked, edits, encoded, is_detected
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[6] / "shared" / "testdata" / "kubernetes" / "small"
+GIVEN = TESTDATA / "kubernetes" / "small"
 
 REQUEST = r"(audit|client) \S+ \S+"
 TIMES = r"requestReceivedTimestamp|stageTimestamp|(\w+\.)?t[01]?"
@@ -88,7 +88,7 @@ def test_edits_of_all_kinds_of_logs():
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not GIVEN.exists(), reason="the recorded clusters are not at ../shared/testdata/kubernetes")
+@needs_recordings
 def test_edits_of_a_real_recording():
     """The lines are about what watches have recorded, in the time in which they did."""
     paths = [path for path in sorted(GIVEN.iterdir()) if path.suffix == ".gz"]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-from pathlib import Path
 
 import pytest
 import yaml
@@ -16,8 +15,9 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.exports import Export
 from kubeproof.conformance.systems.kubernetes.logs.gke import audit_event_of
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[6] / "shared" / "testdata"
+GIVEN = TESTDATA
 ID = "one_active_leader"
 
 
@@ -177,7 +177,7 @@ def test_subfolders_are_read_and_their_other_files_skipped(tmp_path):
     assert check_file(str(tmp_path), None, Limits()).property == ID
 
 
-@pytest.mark.skipif(not GIVEN.exists(), reason="the recorded clusters are not at ../shared/testdata")
+@needs_recordings
 @pytest.mark.parametrize(("run", "verdict"), [("kcm_zombie", "violated"), ("kcm_kill", "holds")])
 def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict):
     """The rule that reads the holders in the Leases is the oracle."""

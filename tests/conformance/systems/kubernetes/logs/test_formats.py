@@ -18,8 +18,9 @@ from kubeproof.conformance.systems.kubernetes.logs.etcd import object_of
 from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing
 from kubeproof.conformance.systems.kubernetes.logs.order import BATCH, Ordered
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[6] / "shared" / "testdata" / "kubernetes"
+GIVEN = TESTDATA / "kubernetes"
 QUICK = ("small", "restore_nobump", "restore_bump", "f1_partition_v036", "kcm_zombie")
 
 
@@ -141,7 +142,7 @@ def table() -> dict[str, dict[str, str]]:
     return rows
 
 
-@pytest.mark.skipif(not GIVEN.exists(), reason="the recorded clusters are not at ../shared/testdata/kubernetes")
+@needs_recordings
 @pytest.mark.parametrize("run", table())
 def test_recorded_clusters(run: str) -> None:
     result = check_file(str(GIVEN / run), None, Limits())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gzip
 import json
 from itertools import combinations
-from pathlib import Path
 
 import pytest
 
@@ -14,11 +13,12 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
+from tests.recorded import TESTDATA, needs_recordings
 
-GIVEN = Path(__file__).parents[6] / "shared" / "testdata" / "kubernetes" / "baseline"
+GIVEN = TESTDATA / "kubernetes" / "baseline"
 RULES = {rule.id for rule in rules_for_logs()}
 SERVERS = "a1", "a2", "a3"
-pytestmark = pytest.mark.skipif(not GIVEN.exists(), reason="the recorded clusters are not at ../shared/testdata/kubernetes")
+pytestmark = needs_recordings
 
 
 def read(*names):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Callable, Sequence
-from pathlib import Path
 
 import pytest
 
@@ -22,8 +21,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
 from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.recorded import TESTDATA
 
-DATA = Path(__file__).parents[5].parent / "shared/testdata/manifests"
+DATA = TESTDATA / "manifests"
 
 
 def outcome(problem: Problem | Sequence[Json], event: str) -> Outcome:

@@ -42,8 +42,9 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from tests.conformance.systems.kubernetes.scripted.request_shapes import Shape, read_audit_log, read_table, run_scripts
+from tests.recorded import TESTDATA
 
-RECORDINGS = Path(__file__).parents[6] / "shared" / "testdata" / "kubernetes"
+RECORDINGS = TESTDATA / "kubernetes"
 ROWS = read_table()
 SENDERS = {row.shape.sender for row in ROWS}
 OF_REFERENCE = {row.shape for row in ROWS if row.sent_by != "release"}

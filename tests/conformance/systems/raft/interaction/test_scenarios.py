@@ -12,10 +12,11 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.interaction import rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 from kubeproof.conformance.systems.raft.interaction.datadriven import Directive, parse
+from tests.recorded import TESTDATA, needs_recordings
 
 ROOT = Path(__file__).parents[5]
 SCENARIOS = sorted((ROOT / "conformance/systems/raft/interaction/testdata").glob("*.txt"))
-GIVEN = ROOT.parent / "shared" / "testdata" / "etcd-raft"
+GIVEN = TESTDATA / "etcd-raft"
 GIVEN_FILES = sorted(path for suite in ("interaction", "confchange", "quorum") for path in (GIVEN / suite).glob("*.txt"))
 FILES = [*SCENARIOS, *GIVEN_FILES]
 
@@ -32,7 +33,7 @@ def test_file_holds(path: Path) -> None:
     assert result.details["directives"] == len(parse(path.read_text()))
 
 
-@pytest.mark.skipif(not GIVEN_FILES, reason="etcd-io/raft's files are not at ../shared/testdata/etcd-raft")
+@needs_recordings
 def test_given_files_are_run() -> None:
     assert {path.parent.name for path in GIVEN_FILES} == {"interaction", "confchange", "quorum"}
 

@@ -11,11 +11,12 @@ import kubeproof
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.systems.raft.facts.samples import text
-from tests.conformance.systems.raft.trace.samples import BAD, ROOT
+from tests.conformance.systems.raft.trace.samples import BAD
+from tests.recorded import TESTDATA
 
 Event = dict[str, Any]
 HEADER = {"kubeproof": "run", "version": 1, "system": "raft"}
-OTHERS = ROOT.parent / "shared" / "testdata" / "other-rafts"
+OTHERS = TESTDATA / "other-rafts"
 
 
 def do(actor: int, action: str, args: object = None, **state: object) -> Event:

@@ -27,6 +27,7 @@ from kubeproof.impl.raft.types import MessageType
 from kubeproof.impl.sim.world import World
 from tests.conformance.systems.raft.trace.simulated import planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
+from tests.recorded import TESTDATA
 
 Lines = list[Record]
 Steps = Callable[[Script], None]
@@ -886,7 +887,7 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 
 # ---- recorded traces
 
-RECORDED = Path(__file__).parents[6] / "shared" / "testdata" / "etcd-raft" / "traces"
+RECORDED = TESTDATA / "etcd-raft" / "traces"
 EXPECTED = RECORDED / "EXPECTED.tsv"
 ROWS = [row.split("\t") for row in EXPECTED.read_text().splitlines()[1:]] if EXPECTED.exists() else []
 

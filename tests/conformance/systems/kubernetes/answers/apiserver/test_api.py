@@ -19,8 +19,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import OtherAnswer
+from tests.recorded import TESTDATA
 
-GIVEN = Path(__file__).parents[7] / "shared" / "testdata" / "kubernetes-answers" / "api"
+GIVEN = TESTDATA / "kubernetes-answers" / "api"
 
 Line = dict[str, Any]
 HEAD = {"format": "kubernetes-answers", "version": 1, "of": "api"}

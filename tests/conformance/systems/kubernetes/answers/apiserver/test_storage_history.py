@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Any
-
-import pytest
 
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel, request_of
+from tests.recorded import TESTDATA, needs_recordings
 
-CASES = Path(__file__).parents[7] / "shared" / "testdata" / "kubernetes-answers" / "storage" / "storage.ndjson"
+CASES = TESTDATA / "kubernetes-answers" / "storage" / "storage.ndjson"
 KEY = "/pods/ns1/a"
 
 
@@ -49,7 +47,7 @@ def test_an_explanation_has_only_what_excludes_the_answer() -> None:
     assert [each.process for each in explanation.core] == ["u", "x"]
 
 
-@pytest.mark.skipif(not CASES.exists(), reason="the recorded cases are not at ../shared/testdata/kubernetes-answers")
+@needs_recordings
 def test_the_recorded_cases() -> None:
     """Every right answer is accepted, and every wrong one is rejected."""
     model, state = StorageModel(), StorageModel.initial
