@@ -154,7 +154,7 @@ def _why_not_checked(property_: Property, judge: Judge) -> str:
     if findings.found[property_.id]:
         return ""
     why = findings.obstacles.get(property_.id) or judge.controllers.unchecked.get(property_.id)
-    return why or ("" if property_.id in findings.checked else f"no {property_.needs}")
+    return why or ("" if property_.id in findings.checked else f"it needs {property_.needs}")
 
 
 def _limits_of(judge: Judge) -> Iterator[str]:
