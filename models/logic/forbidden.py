@@ -6,28 +6,40 @@ The script is written from the sentence, and is checked twice:
 - The mutant has such a run, and it violates the formula. So the script is not impossible by a typo, and a formula that says less
   than its sentence is found.
 
-The mutant's run is then replayed in the specification, up to the step that it refuses.
+The report names the first step that the specification refuses, whatever arguments the script has left open.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.satisfiable import Run
-from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.formulas import TRUE
+from kubeproof.models.logic.satisfiable import Run, run
+from kubeproof.models.logic.specification import Script, Specification
 
 
-def explain_refusal(spec: Specification, run: Run) -> str:
-    """Say where the specification parts from a run of one of its mutants. All earlier steps are possible."""
+def explain_refusal(spec: Specification, script: Script, wrong: Run, limit_s: float) -> str:
+    """Say why the specification has no run of the script, of which a mutant has the run `wrong`. Raises TimeoutError."""
     for axiom in spec.axioms.values():
-        if not evaluate(axiom.formula, run.initial):
+        if not evaluate(axiom.formula, wrong.initial):
             return f"{spec.name} excludes this run by the axiom {axiom.name}"
-    state = run.initial
-    for number, step in enumerate(run.steps, start=1):
+    has_diverged = False
+    for number, failed in enumerate(_replay(spec, wrong), start=1):
+        # As long as the specification follows the mutant's run, that run shows that the prefix is possible.
+        has_diverged = has_diverged or bool(failed)
+        if has_diverged and run(spec, Script(script.steps[:number], script.sizes, script.given), TRUE, limit_s) is None:
+            guards = f", by {', '.join(failed)}" if failed else ""
+            return f"{spec.name} refuses step {number}, {wrong.steps[number - 1].action}{guards}"
+    return f"{spec.name} allows all steps, but they do not have this outcome"
+
+
+def _replay(spec: Specification, wrong: Run) -> Iterator[list[str]]:
+    """Take each step of a mutant's run with the specification's action, and yield the guards that do not hold."""
+    state = wrong.initial
+    for step in wrong.steps:
         action = spec.actions[step.action]
         by_name = {parameter.name: element for parameter, element in step.arguments.items()}
         arguments = {parameter: by_name[parameter.name] for parameter in action.parameters}
-        failed = [guard for guard, holds in enabled(action, state, arguments).items() if not holds]
-        if failed:
-            return f"{spec.name} refuses step {number}, {action.name}, by {', '.join(failed)}"
+        yield [guard for guard, holds in enabled(action, state, arguments).items() if not holds]
         state = after(action, state, arguments)
-    return f"{spec.name} allows all steps, but they do not have this outcome"

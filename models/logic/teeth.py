@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses
@@ -80,7 +80,11 @@ class Breaker:
             breaks = mutant.breaks if lines and not problem else None
             return Finding(change, status, time.perf_counter() - begun, breaks, tuple(lines), problem)
         if mutant is not None and mutant.script is not None:
-            return self._run(spec, mutant, mutant.script, change)
+            try:
+                finding = _run_script(spec, mutant, mutant.script, change)
+            except TimeoutError:
+                finding = Finding(change, Status.UNKNOWN, 0.0)
+            return replace(finding, seconds=time.perf_counter() - begun)
         if mutant is not None:
             status, found = self._judge(spec.mutated(mutant), list(_obligations(spec, mutant)))
         else:
@@ -89,31 +93,6 @@ class Breaker:
         if found is None:
             return Finding(change, status, seconds)
         return Finding(change, status, seconds, found.obligation.target, tuple(picture(spec, found)))
-
-    def _run(self, spec: Specification, mutant: Mutant, script: Script, change: Change) -> Finding:
-        """A run of the mutated protocol to a state that violates the property."""
-        begun = time.perf_counter()
-        wrong = spec.mutated(mutant)
-        try:
-            found = violation(wrong, script, spec.properties[mutant.breaks], RUN_S)
-            allowed = run(spec, script, TRUE, RUN_S) if mutant.forbidden else None
-            unnoticed = run(wrong, script, TRUE, RUN_S) if mutant.forbidden and found is None else None
-        except TimeoutError:
-            return Finding(change, Status.UNKNOWN, time.perf_counter() - begun)
-        seconds = time.perf_counter() - begun
-        if allowed is not None:
-            problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
-            return Finding(change, Status.UNKNOWN, seconds, None, tuple(run_picture(spec, allowed)), problem)
-        if unnoticed is not None:
-            problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
-            return Finding(change, Status.PROVED, seconds, None, tuple(run_picture(wrong, unnoticed)), problem)
-        if found is None:
-            problem = "the mutant has no such run either: correct the script" if mutant.forbidden else ""
-            return Finding(change, Status.PROVED, seconds, problem=problem)
-        lines = run_picture(wrong, found)
-        if mutant.forbidden:
-            lines.append(explain_refusal(spec, found))
-        return Finding(change, Status.REFUTED, seconds, mutant.breaks, tuple(lines))
 
     def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
         """Return the status of a theorem in the mutated protocol, the picture, and what is wrong with the mutant."""
@@ -192,6 +171,25 @@ class Breaker:
             if strategy.first(each).status is not Status.PROVED and strategy.later(each).status is not Status.PROVED:
                 return Status.UNKNOWN, None  # only a checked counterexample refutes
         return Status.PROVED, None
+
+
+def _run_script(spec: Specification, mutant: Mutant, script: Script, change: Change) -> Finding:
+    """Find a run of the mutant that violates its property, and check that a forbidden one is impossible. Raises TimeoutError."""
+    if mutant.forbidden and (allowed := run(spec, script, TRUE, RUN_S)):
+        problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
+        return Finding(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
+    wrong = spec.mutated(mutant)
+    if found := violation(wrong, script, spec.properties[mutant.breaks], RUN_S):
+        lines = run_picture(wrong, found)
+        if mutant.forbidden:
+            lines.append(explain_refusal(spec, script, found, RUN_S))
+        return Finding(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
+    if not mutant.forbidden:
+        return Finding(change, Status.PROVED, 0.0)
+    if unnoticed := run(wrong, script, TRUE, RUN_S):
+        problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
+        return Finding(change, Status.PROVED, 0.0, None, tuple(run_picture(wrong, unnoticed)), problem)
+    return Finding(change, Status.PROVED, 0.0, problem="the mutant has no such run either: correct the script")
 
 
 def _obligations(spec: Specification, mutant: Mutant) -> Iterator[str]:

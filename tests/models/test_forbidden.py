@@ -26,6 +26,13 @@ def test_the_refused_step_is_named():
     assert found.details["picture"][-1] == "lock refuses step 2, take, by is_free"
 
 
+def test_a_step_that_is_possible_with_other_arguments_is_not_blamed():
+    spec = build()
+    script = Script(["take", ("give_back", {"m": 0}), "take", "take"], {"turn": 3})
+    found = check(spec, script=script, without=["give_back.holds", "take.is_free"])
+    assert found.details["picture"][-1] == "lock refuses step 4, take, by is_free"
+
+
 def test_harmless_steps_cannot_have_a_harmful_outcome():
     spec = build()
     holds = next(symbol for symbol in spec.symbols if symbol.name == "holds")
