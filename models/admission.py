@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall, iff
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall, iff
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -43,6 +43,23 @@ admission = Specification(
     universes=(
         {"object": 2, "namespace": 1, "server": 2, "slot": 1, "record": 1},
         {"object": 2, "namespace": 1, "server": 2, "slot": 2, "record": 1},
+    ),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            (
+                "The quota controller counts objects in a cache that lags, and overwrites the usage. So a quota can be "
+                "exceeded without any fault (kubernetes#123434)."
+            ),
+            (
+                "The repair of addresses cannot observe pending requests. It only waits before it releases an address, so a "
+                "request that takes longer loses it."
+            ),
+            (
+                "Nothing bounds the lag of an API server or the duration of a write by 5 seconds, so an object can survive "
+                "its namespace (kubernetes#131421)."
+            ),
+        ),
     ),
 )
 
@@ -308,14 +325,14 @@ both_admitted = (("admit", {"o": 0}), ("admit", {"o": 1}))
 both_read = (("read_record", {"s": 0}), ("read_record", {"s": 1}))
 both_reserve = (("reserve", {"s": 0, "o": 0}), ("reserve", {"s": 1, "o": 1}))
 
-admission.mutant(
+admission.never(
     "quota_without_version",
     "Two servers charge the same unit of a quota, because neither compares the version that it has read.",
     breaks="quota_is_kept",
     without=["reserve.resource_version"],
     script=Script((*both_admitted, *both_read, *both_reserve, "write", "write"), one, pods),
 )
-admission.mutant(
+admission.never(
     "kubernetes_123434",
     "The quota controller counts objects in a cache that lags, and releases a unit that is in use.",
     breaks="quota_is_kept",
@@ -324,21 +341,21 @@ admission.mutant(
         (("admit", {"o": 0}), *reserves(0, 0), "write", "release", ("admit", {"o": 1}), *reserves(1, 1), "write"), one, pods
     ),
 )
-admission.mutant(
+admission.never(
     "kubernetes_37488",
     "The repair loop releases an address that is reserved for a Service that is not written yet.",
     breaks="addresses_are_unique",
     without=["release.nobody_holds"],
     script=Script((*both_admitted, *reserves(0, 0), "release", *reserves(1, 1), "write", "write"), one, services),
 )
-admission.mutant(
+admission.never(
     "kubernetes_131421",
     "A server that has not observed the deletion admits an object after the controller has listed the contents.",
     breaks="removed_namespace_is_empty",
     without=["drain.seen_by_all_servers"],
     script=Script(("terminate", "drain", "remove", "admit", "write"), one, free),
 )
-admission.mutant(
+admission.never(
     "late_write",
     "An object that was admitted before the deletion is written after the namespace is removed.",
     breaks="removed_namespace_is_empty",

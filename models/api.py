@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps, Strength
 
 
@@ -44,6 +44,10 @@ api = Specification(
     universes=(
         {"name": 1, "uid": 2, "version": 3, "server": 2, "client": 1},
         {"name": 2, "uid": 2, "version": 4, "server": 2, "client": 2},
+    ),
+    release=Release(
+        "Kubernetes",
+        unmet=("The store never loses a write here. A restore of etcd from a backup does, and can use resource versions again.",),
     ),
 )
 
@@ -243,6 +247,11 @@ def uid_has_one_name(v: Version, w: Version, x: Version) -> Formula:
     return same >> ((name(v) == name(w)) & ((written(x) & (v < x) & (x < w) & (name(x) == name(v))) >> (uid(x) == uid(v))))
 
 
+@api.invariant
+def only_optional_versions_are_omitted(v: Version, w: Version) -> Formula:
+    return based_on(v, w) >> ~versioned(name(v))
+
+
 # ---- promised properties
 
 
@@ -264,10 +273,11 @@ def no_lost_update(v: Version, w: Version, x: Version) -> Formula:
     return (over(v, w) & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
-@api.invariant(source="AllowUnconditionalUpdate")
-def versioned_types_lose_no_update(v: Version, w: Version) -> Formula:
-    """An object whose type requires versions, such as a Lease, is only updated with one."""
-    return based_on(v, w) >> ~versioned(name(v))
+@api.corollary(using=("only_optional_versions_are_omitted", "no_lost_update"), source="AllowUnconditionalUpdate")
+def versioned_types_lose_no_update(v: Version, w: Version, x: Version) -> Formula:
+    """If its type requires versions, as that of a Lease does, no update of an object replaces a write that it has not read."""
+    has_read = over(v, w) | based_on(v, w)
+    return (versioned(name(v)) & has_read & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
 @api.invariant(source="kubernetes#20572, Preconditions.uid")
@@ -341,19 +351,21 @@ def lists(s: int) -> Steps:
     return "list_request", ("list_consistent", {"s": s})
 
 
-api.mutant(
+api.never(
     "version_not_compared",
     "The resource version of an update is not compared.",
     breaks="no_lost_update",
     without=["update.resource_version"],
     script=Script(("create", ("update", {"v": 1, "read": 0}), ("update", {"v": 2, "read": 0})), one),
 )
-api.mutant(
+api.never(
     "lease_without_version",
     "Two candidates update a Lease without a version, and both succeed.",
     breaks="versioned_types_lose_no_update",
     without=["update_unconditionally.version_is_optional"],
-    script=Script(("create", ("update_unconditionally", {"read": 0}), ("update_unconditionally", {"read": 0})), one),
+    script=Script(
+        ("create", ("update_unconditionally", {"read": 0}), ("update_unconditionally", {"read": 0})), one, forall(Name, versioned)
+    ),
 )
 api.mutant(
     "kubernetes_20572",
@@ -362,10 +374,38 @@ api.mutant(
     without=["delete.uid_precondition"],
     script=Script(("create", "delete_by_name", "create", ("delete", {"u": 0})), {**one, "version": 4}),
 )
-api.mutant(
+api.never(
     "kubernetes_59848",
     "Any server serves a list without a resourceVersion immediately.",
     breaks="view_never_goes_back",
     without=["list_consistent.is_consistent"],
     script=Script(("create", observed, *lists(0), *lists(1)), one),
+)
+api.never(
+    "deletion_is_repeated",
+    "A client repeats the deletion of a UID, and removes the next object of that name.",
+    breaks="deletion_hits_uid",
+    without=["delete.uid_precondition"],
+    script=Script(("create", ("delete", {"u": 0}), "create", ("delete", {"u": 0})), {**one, "version": 4}),
+)
+api.never(
+    "name_is_taken",
+    "An object is created under the name of one that exists.",
+    breaks="one_object_of_a_name",
+    without=["create.name_is_free"],
+    script=Script(("create", "create"), one),
+)
+api.never(
+    "update_after_removal",
+    "An object is updated after it was removed.",
+    breaks="nothing_after_removal",
+    without=["update.exists"],
+    script=Script(("create", "delete", "update"), one),
+)
+api.never(
+    "event_is_skipped",
+    "A client's first event is the update of an object whose creation it has not observed.",
+    breaks="view_has_no_gap",
+    without=["watch_event.in_order"],
+    script=Script((("create", {"v": 0}), ("update", {"v": 1}), observed, observed, ("watch_event", {"v": 1})), one),
 )

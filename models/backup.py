@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script
 from kubeproof.models.mvcc import Key, Revision, next_to
 
@@ -39,6 +39,16 @@ backup = Specification(
     universes=(
         {"watcher": 1, "key": 1, "value": 2, "revision": 3},
         {"watcher": 2, "key": 2, "value": 2, "revision": 5},
+    ),
+    release=Release(
+        "etcd",
+        unmet=(
+            "A restore bumps the revision and marks it as compacted. etcdutl does neither by default, and etcdctl 3.4 cannot.",
+            (
+                "The bump exceeds the number of lost revisions by two. etcdutl cannot check that, and with one less a client "
+                "that knows the last of them is not notified."
+            ),
+        ),
     ),
 )
 
@@ -72,6 +82,7 @@ saw = backup.relation("saw", Watcher, Revision, Key, Value, says="the client was
 # ---- history
 
 written = backup.relation("written", Revision, Key, Value, ghost=True, says="it was written, and may have been lost since")
+reused = backup.relation("reused", Revision, ghost=True, says="a second write has got the revision, be it an equal one")
 outdated = backup.relation("outdated", Watcher, ghost=True, says="the store was restored since the client's last list")
 
 # ---- initially
@@ -82,7 +93,7 @@ backup.init(
     & (compact_revision() == revision_0)
     & (saved_revision() == revision_0)
     & (saved_compact_revision() == revision_0)
-    & forall(Revision, Key, Value, lambda r, k, v: ~record(r, k, v) & ~saved_record(r, k, v) & ~written(r, k, v)),
+    & forall(Revision, Key, Value, lambda r, k, v: ~record(r, k, v) & ~saved_record(r, k, v) & ~written(r, k, v) & ~reused(r)),
 )
 backup.init(
     "clients",
@@ -100,6 +111,7 @@ def write(do: Action, r: Revision, k: Key, v: Value) -> None:
     do.require(next_to(current_revision(), r), "next_revision")
     do.add(record, r, k, v)
     do.add(written, r, k, v)
+    do.set(reused, lambda s: reused(s) | ((s == r) & exists(Key, Value, lambda j, u: written(r, j, u))))
     do.set(current_revision, lambda: r)
 
 
@@ -237,7 +249,7 @@ def what_was_sent_is_recorded(w: Watcher, r: Revision, k: Key, v: Value) -> Form
 @backup.invariant(source="etcd#16028, etcd#14303", assumes=(BUMP,))
 def revisions_never_repeat(r: Revision, k: Key, v: Value, j: Key, u: Value) -> Formula:
     """A revision belongs to a single write, across all restores."""
-    return (written(r, k, v) & written(r, j, u)) >> ((k == j) & (v == u))
+    return ~reused(r) & ((written(r, k, v) & written(r, j, u)) >> ((k == j) & (v == u)))
 
 
 @backup.step(source="etcd#16028, etcd#14303", assumes=(BUMP,))
@@ -410,4 +422,46 @@ backup.mutant(
     breaks="watchers_are_told",
     actions=[restore_without_mark],
     script=Script((*has_seen_lost_writes, ("restore_without_mark", {"r": 5}), "watch_from"), one),
+)
+backup.never(
+    "same_write_again",
+    "After a restore, a write gets the revision of a lost one that had the same key and value.",
+    breaks="revisions_never_repeat",
+    without=["restore.bump_exceeds_lost"],
+    script=Script((*writes(1), "save", *writes(2), "restore", *writes(2)), one),
+)
+backup.never(
+    "restore_goes_back",
+    "A restored store has the revision of its backup, which is not the latest.",
+    breaks="revision_never_falls",
+    without=["restore.bump_exceeds_lost"],
+    script=Script((*writes(1), "save", *writes(2), ("restore", {"r": 1})), one),
+)
+backup.never(
+    "watch_survives_restore",
+    "A client watches after a restore without listing again.",
+    breaks="watchers_are_told",
+    forgets=["restore.compact_revision"],
+    script=Script((*has_seen_lost_writes, "restore", "watch_from"), one),
+)
+backup.never(
+    "new_writes_are_skipped",
+    "A client resumes after revisions that other writes have got since the restore.",
+    breaks="watchers_skip_nothing",
+    without=["restore.bump_exceeds_lost"],
+    script=Script((*has_seen_lost_writes, "restore", *writes(2, 3, v=1), "watch_from"), one),
+)
+backup.never(
+    "lost_writes_stay_known",
+    "A client that has observed lost writes resumes its watch.",
+    breaks="watchers_know_nothing_lost",
+    without=["restore.bump_exceeds_lost"],
+    script=Script((*has_seen_lost_writes, "restore", "watch_from"), one),
+)
+backup.never(
+    "refused_without_compaction",
+    "A client has to list again, although nothing was compacted.",
+    breaks="refused_only_if_compacted",
+    without=["refuse_compacted.compacted"],
+    script=Script((*writes(1), "list_all", "refuse_compacted"), one),
 )

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.control_plane import ONE_WRITER
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -43,6 +43,18 @@ cloud = Specification(
     universes=(
         {"service": 1, "node": 2, "instance": 2, "range": 1, "controller": 2},
         {"service": 2, "node": 2, "instance": 2, "range": 2, "controller": 2},
+    ),
+    release=Release(
+        "Kubernetes",
+        differs=("The controller deletes a node by its UID. The release deletes by name, and can hit a newer node.",),
+        unmet=(
+            NO_FENCING,
+            (
+                "A cloud can apply a request after the controller has stopped waiting, and some clouds report a new "
+                "instance as missing (kubernetes#81636)."
+            ),
+            "The allocator reuses a range after most errors, although the update of the node may have been applied.",
+        ),
     ),
 )
 
@@ -382,14 +394,14 @@ cloud.sometimes(
 
 # ---- mutants
 
-cloud.mutant(
+cloud.never(
     "kubernetes_78124",
     "A load balancer is requested without a finalizer, and its Service is deleted while no controller is leader.",
     breaks="balancer_has_service",
     without=["request_balancer.has_finalizer"],
     script=Script(("create_service", "start", "request_balancer", "create_balancer", "stop", "delete_service"), one),
 )
-cloud.mutant(
+cloud.never(
     "late_request",
     "The cloud applies a request of the former leader after the next one has deleted the load balancer.",
     breaks="balancer_has_service",
@@ -412,12 +424,16 @@ cloud.mutant(
     actions=[report_missing],
     script=Script(("register", "report_missing", "delete_node"), one),
 )
-cloud.mutant(
+cloud.never(
     "deletion_by_name",
     "The deletion of a node without an instance hits one that has registered under the same name.",
     breaks="removed_node_has_no_instance",
     without=["delete_node.uid_precondition"],
-    script=Script(("register", "terminate", "look_up", "delete_node_by_hand", "register", "delete_node"), one),
+    script=Script(
+        ("register", "terminate", "look_up", "delete_node_by_hand", "register", "delete_node"),
+        one,
+        ends=exists(Node, lambda n: removed(n) & ~gone(instance(n))),
+    ),
 )
 
 
@@ -446,4 +462,11 @@ cloud.mutant(
     breaks="ranges_do_not_overlap",
     actions=[give_up],
     script=Script((*both_registered, *assign(0, 0), "give_up", *assign(0, 1)), one),
+)
+cloud.never(
+    "range_is_given_twice",
+    "Two nodes get the same range, from one leader and the next.",
+    breaks="ranges_do_not_overlap",
+    forgets=["start.occupied"],
+    script=Script((*both_registered, *assign(0, 0), "stop", ("start", {"c": 1}), *assign(1, 1)), one),
 )

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -41,6 +41,12 @@ conditional_binding = Specification(
     universes=(
         {"pod": 2, "node": 1, "unit": 1, "share": 1, "scheduler": 2},
         {"pod": 2, "node": 2, "unit": 2, "share": 2, "scheduler": 2},
+    ),
+    release=Release(
+        "Kubernetes",
+        differs=(
+            "It is a proposal. A binding of Kubernetes names no version of its node, so two schedulers can overcommit a node.",
+        ),
     ),
 )
 
@@ -117,11 +123,6 @@ def current_readers_count_all(s: Scheduler, p: Pod, n: Node) -> Formula:
 
 
 @conditional_binding.invariant
-def share_is_of_node(p: Pod, n: Node) -> Formula:
-    return bound(p, n) >> (node(share(p)) == n)
-
-
-@conditional_binding.invariant
 def requested_fits(p: Pod, q: Pod, h: Share) -> Formula:
     return (requested(p, h) & bound(q, node(h)) & ~deleted(q)) >> disjoint(h, share(q))
 
@@ -132,7 +133,8 @@ def requested_fits(p: Pod, q: Pod, h: Share) -> Formula:
 @conditional_binding.invariant(source="NodeResourcesFit; kubernetes#60469")
 def capacity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
     """Each pod on a node has its own units of the node, so the requests do not exceed the capacity."""
-    return (bound(p, n) & ~deleted(p) & bound(q, n) & ~deleted(q) & (p != q)) >> disjoint(share(p), share(q))
+    apart = (~deleted(p) & bound(q, n) & ~deleted(q) & (p != q)) >> disjoint(share(p), share(q))
+    return bound(p, n) >> ((node(share(p)) == n) & apart)
 
 
 # ---- pictures
@@ -172,4 +174,11 @@ conditional_binding.mutant(
     breaks="capacity_is_kept",
     actions=[bind_unconditionally],
     script=Script((*race, ("bind_unconditionally", {"p": 0}), ("bind_unconditionally", {"p": 1})), one, full),
+)
+conditional_binding.never(
+    "last_unit_is_taken_twice",
+    "Two schedulers find the last unit of a node free, and both pods are bound.",
+    breaks="capacity_is_kept",
+    forgets=["bind.requested"],
+    script=Script((*race, ("bind", {"p": 0}), ("bind", {"p": 1})), one, full),
 )

@@ -2,9 +2,10 @@
 
 For any number of objects, servers and processes, with crashes, lists of any server, and replicas that change. The other
 specifications describe one part each, and most of them assume ONE_WRITER: a role, such as scheduler, has one leader, and no write
-of a former leader is applied after the next one has started. It is stated here, once. Leader election alone gives its first half
-(election.py), as long as clocks and responses keep their bounds; nothing in Kubernetes gives the second. With fencing tokens,
-which the store compares with the newest one of the role, both hold without assumptions (`take_over`).
+of a former leader is applied after the next one has started. Leader election alone gives its first half (election.py),
+as long as clocks and responses keep their bounds; nothing in Kubernetes gives the second. Here it is not assumed, but proven from
+fencing tokens: a leader may be paused for any time, and the store rejects the writes of tokens below the greatest that it has
+accepted. An execution of Kubernetes that meets the assumption is one in which the store would have rejected nothing.
 
 A new leader also needs a consistent list, as it has no writes of its own to wait for. Afterwards it waits until its cache
 reflects its own writes before it decides again, and may list from any server.
@@ -19,12 +20,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 ONE_WRITER = (
     "each role has one leader, and no write of a former leader is applied after the next one has started"
-    " (control_plane.one_leader_per_role, control_plane.no_write_of_a_former_leader)"
+    " (with fencing tokens: control_plane.one_leader_per_role, control_plane.no_write_of_a_former_leader)"
 )
 """The assumption of most other specifications of the control plane."""
 NO_FENCING = (
@@ -70,8 +71,8 @@ class Server(Element):
     """An API server with its watch cache."""
 
 
-class Process(Element):
-    """A controller manager or scheduler, from the start of its leadership on. A candidate that is re-elected is another one."""
+class Process(Element, ordered=True):
+    """A controller manager or scheduler, by its fencing token. A candidate that is re-elected is another one."""
 
 
 class Role(Element):
@@ -80,15 +81,34 @@ class Role(Element):
 
 control_plane = Specification(
     "control_plane",
-    "Together, controllers and schedulers create no surplus pods and exceed the capacity of no node.",
+    "With fencing tokens, controllers and schedulers together create no surplus pods and exceed the capacity of no node.",
     (Pod, ReplicaSet, Replica, Node, Share, Unit, Assignment, Version, Server, Process, Role),
     universes=(
         {"version": 6, "replicaset": 1, "replica": 1, "node": 1, "share": 1, "unit": 1, "assignment": 1, "server": 1},
         {"version": 6, "replicaset": 2, "replica": 1, "node": 1, "share": 1, "unit": 1, "assignment": 1, "server": 1},
     ),
+    release=Release(
+        "Kubernetes",
+        differs=(
+            (
+                "The store checks fencing tokens, and Kubernetes has none. The properties hold for those of its executions in"
+                " which no write of a former leader is applied."
+            ),
+            (
+                "A controller decides only when its cache has its own writes. The ReplicaSet controller of 1.34 relies on "
+                "expectations instead."
+            ),
+            "A write without a response still counts. The released scheduler takes such a binding for one that has failed.",
+        ),
+        unmet=(
+            (
+                "A new leader starts with a consistent list. Before 1.35 its list can come from an API server that lags "
+                "(kubernetes#59848)."
+            ),
+        ),
+    ),
 )
 
-ELECTION = "the previous leader has stopped (election.one_guarded_leader), and its last writes are applied or will never be"
 After = Callable[[Any], Any]
 
 # ---- versions: what each write does
@@ -145,6 +165,11 @@ unanswered = control_plane.relation("unanswered", Process, Version, says="it has
 lowered = control_plane.relation(
     "lowered", ReplicaSet, ghost=True, says="the number of replicas was reduced since the last creation"
 )
+replaced = control_plane.relation("replaced", Process, ghost=True, says="another process of its role has become leader after it")
+wrote = control_plane.relation("wrote", Process, ghost=True, says="the store has applied one of its writes")
+followed = control_plane.relation(
+    "followed", Process, ghost=True, says="after one of its writes, the store has applied one of another process of its role"
+)
 
 # ---- initially
 
@@ -153,6 +178,7 @@ control_plane.init("servers", forall(Server, Version, lambda a, v: ~cached(a, v)
 control_plane.init(
     "processes", forall(Process, Version, lambda w, v: ~started(w) & ~leads(w) & ~fenced(w) & ~sees(w, v) & ~unanswered(w, v))
 )
+control_plane.init("history", forall(Process, ReplicaSet, lambda w, o: ~replaced(w) & ~wrote(w) & ~followed(w) & ~lowered(o)))
 
 Some = Callable[[Any], Formula]
 
@@ -215,7 +241,7 @@ def scale_up(do: Action, o: ReplicaSet, x: Replica) -> None:
 def scale_down(do: Action, o: ReplicaSet, x: Replica) -> None:
     """A ReplicaSet wants one replica less."""
     do.remove(wanted, o, x)
-    do.add(lowered, o)
+    do.set(lowered, lambda q: lowered(q) | ((q == o) & wanted(o, x)))
 
 
 @control_plane.action
@@ -228,27 +254,24 @@ def delete(do: Action, p: Pod) -> None:
 # ---- leadership
 
 
-def begin(do: Action, w: Process) -> None:
-    """The process leads, and waits until its informer has everything that is written now."""
-    do.add(started, w)
-    do.add(leads, w)
-    do.remove(unanswered, w, ANY)
-    do.set(awaits, lambda x, v: ((x == w) & written(v)) | ((x != w) & awaits(x, v)))
-
-
-@control_plane.action
-def start(do: Action, w: Process) -> None:
-    """A process that has acquired the Lease becomes leader. Only time keeps it from acting while its predecessor does."""
-    do.require(forall(Process, lambda x: (role(x) == role(w)) >> ~acts(x)), "no_other_leader")
-    do.require(forall(Version, lambda v: (role(sender(v)) == role(w)) >> ~may_come(v)), "no_late_write")
-    begin(do, w)
+def is_rival(x: Any, w: Any) -> Formula:
+    """The first is another process of the same role."""
+    return (x != w) & (role(x) == role(w))
 
 
 @control_plane.action
 def take_over(do: Action, w: Process) -> None:
-    """A process becomes leader with a fencing token: from now on the store rejects the writes of all its predecessors."""
-    do.set(fenced, lambda x: fenced(x) | (started(x) & (role(x) == role(w))))
-    begin(do, w)
+    """A process presents its token to the store and becomes leader, whatever its predecessors still do.
+
+    It waits until its informer has everything that is written now.
+    """
+    do.require(~started(w), "new_process")
+    do.require(~fenced(w), "fencing_token")
+    do.set(fenced, lambda x: fenced(x) | (is_rival(x, w) & (x < w)))
+    do.add(started, w)
+    do.add(leads, w)
+    do.set(awaits, lambda x, v: ((x == w) & written(v)) | ((x != w) & awaits(x, v)))
+    do.set(replaced, lambda x: replaced(x) | (is_rival(x, w) & started(x)))
 
 
 @control_plane.action
@@ -338,6 +361,8 @@ def write(do: Action, v: Version) -> None:
     do.require(forall(Pod, lambda p: binds(v, p) >> (written(birth(p)) & ~written(removal(p)))), "exists")
     do.remove(in_flight, v)
     do.add(written, v)
+    do.add(wrote, sender(v))
+    do.set(followed, lambda x: followed(x) | (is_rival(x, sender(v)) & wrote(x)))
 
 
 @control_plane.action
@@ -369,7 +394,12 @@ def removals_are_not_requested(p: Pod) -> Formula:
 
 @control_plane.invariant
 def who_leads_has_started(w: Process) -> Formula:
-    return (leads(w) | fenced(w)) >> started(w)
+    return (leads(w) | wrote(w)) >> started(w)
+
+
+@control_plane.invariant
+def older_tokens_are_fenced(w: Process, x: Process) -> Formula:
+    return ((started(w) & is_rival(x, w) & (x < w)) | replaced(x) | followed(x)) >> fenced(x)
 
 
 def reckons(w: Any, v: Any) -> Formula:
@@ -397,25 +427,30 @@ def senders_have_roles(p: Pod, v: Version) -> Formula:
 # ---- promised properties
 
 
-@control_plane.invariant(source="client-go leaderelection.go", assumes=(ELECTION,))
-def one_leader_per_role(w: Process, x: Process) -> Formula:
-    """No two leaders of one role get their writes accepted."""
-    return (acts(w) & acts(x) & (role(w) == role(x))) >> (w == x)
+def is_applied(v: Version, after: After) -> Formula:
+    """The step applies a write that a process has requested."""
+    return in_flight(v) & after(written(v))
 
 
-@control_plane.invariant(source="client-go leaderelection.go, fencing", assumes=(ELECTION,))
-def no_write_of_a_former_leader(w: Process, v: Version) -> Formula:
-    """While a process is leader, only its own writes can be applied in its role."""
-    return (acts(w) & may_come(v) & (role(sender(v)) == role(w))) >> (sender(v) == w)
+@control_plane.step(source="client-go leaderelection.go")
+def one_leader_per_role(v: Version, after: After) -> Formula:
+    """The writes of two leaders of one role never alternate: once another one has written after a leader, that writes no more."""
+    return is_applied(v, after) >> ~followed(sender(v))
 
 
-@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795", assumes=(ELECTION,))
+@control_plane.step(source="client-go leaderelection.go, fencing")
+def no_write_of_a_former_leader(v: Version, after: After) -> Formula:
+    """No write of a leader is applied after the next one of its role has started."""
+    return is_applied(v, after) >> ~replaced(sender(v))
+
+
+@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795")
 def no_surplus_pods(o: ReplicaSet) -> Formula:
     """A ReplicaSet has at most as many pods as replicas, unless these were reduced since it has last created one."""
     return lowered(o) | exists(Assignment, lambda m: at_most_replicas(o, may_exist, m))
 
 
-@control_plane.invariant(source="NodeResourcesFit; kubernetes#60469", assumes=(ELECTION,))
+@control_plane.invariant(source="NodeResourcesFit; kubernetes#60469")
 def capacity_is_kept() -> Formula:
     """The requests of all pods that are bound to a node, or may be, fit on it."""
     return exists(Assignment, lambda m: fit(may_take, m))
@@ -459,15 +494,17 @@ ours = forall(Pod, ReplicaSet, owned) & forall(Share, Unit, has)
 controls = ours & forall(Process, lambda w: role(w) == controllers)
 both = ours & exists(Process, lambda w: role(w) == controllers) & exists(Process, lambda w: role(w) == schedulers)
 
-first: Steps = ("scale_up", ("start", {"w": 0}), ("create", {"p": 0}), "write")
+first: Steps = ("scale_up", ("take_over", {"w": 0}), ("create", {"p": 0}), "write")
 second: Steps = (("create", {"p": 1}), "write")
-paused: Steps = ("scale_up", ("start", {"w": 0}), ("create", {"w": 0, "p": 0}), ("take_over", {"w": 1}))
+paused: Steps = ("scale_up", ("take_over", {"w": 0}), ("create", {"w": 0, "p": 0}), ("take_over", {"w": 1}))
 """A leader is paused after it has requested a pod, and the next one begins with a newer token."""
 
 control_plane.sometimes(
     "pod_is_created_and_bound",
     "A ReplicaSet gets a pod, and the scheduler binds it.",
-    Script(("scale_up", "start", "create", "write", "server_observe", "start", "watch_event", "bind", "write"), one, both),
+    Script(
+        ("scale_up", "take_over", "create", "write", "server_observe", "take_over", "watch_event", "bind", "write"), one, both
+    ),
     exists(Pod, Version, lambda p, v: binds(v, p) & written(v)),
 )
 control_plane.sometimes(
@@ -502,7 +539,6 @@ def start_without_consistent_list(do: Action, w: Process) -> None:
     do.require(forall(Process, lambda x: ~leads(x)), "no_other_leader")
     do.add(started, w)
     do.add(leads, w)
-    do.remove(unanswered, w, ANY)
     do.remove(awaits, w, ANY)
 
 
@@ -513,17 +549,74 @@ control_plane.mutant(
     actions=[start_without_consistent_list],
     script=Script((*first, "stop", ("start_without_consistent_list", {"w": 1}), *second), one, controls),
 )
-control_plane.mutant(
+control_plane.never(
     "late_write",
-    "A creation of the former leader is applied after the next one has started.",
+    "A creation of the former leader is applied after the next one has started, as in Kubernetes.",
     breaks="no_surplus_pods",
-    without=["start.no_late_write"],
-    script=Script((*first[:3], "stop", ("start", {"w": 1}), ("write", {}), *second), one, controls),
+    forgets=["take_over.fenced"],
+    script=Script((*first[:3], "stop", ("take_over", {"w": 1}), ("write", {}), *second), one, controls),
 )
-control_plane.mutant(
+control_plane.never(
     "no_fencing",
     "The store accepts a write with an old token: a former leader, which was paused, creates a second pod.",
     breaks="no_surplus_pods",
     without=["write.fencing_token"],
     script=Script((*paused, ("create", {"w": 1, "p": 1}), "write", "write"), one, controls),
+)
+control_plane.never(
+    "paused_leader_writes",
+    "A leader is paused after a request, the next one starts, and the request is applied.",
+    breaks="no_write_of_a_former_leader",
+    without=["write.fencing_token"],
+    script=Script((*paused, "write"), one, controls),
+)
+control_plane.never(
+    "older_token_takes_over",
+    "A process with an older token becomes leader, and then its predecessor's request is applied.",
+    breaks="no_write_of_a_former_leader",
+    without=["take_over.fencing_token"],
+    script=Script(("scale_up", ("take_over", {"w": 1}), "create", ("take_over", {"w": 0}), "write"), one, controls),
+)
+
+observed: Steps = ("server_observe", ("take_over", {"w": 1}), "watch_event")
+"""A second process starts, and observes the first pod."""
+control_plane.never(
+    "leaders_alternate",
+    "A leader creates a pod, the next leader creates one, and then the first one again.",
+    breaks="one_leader_per_role",
+    without=["write.fencing_token"],
+    script=Script(
+        (*first, "scale_up", "scale_up", *observed, ("create", {"w": 1}), "write", ("create", {"w": 0}), "write"),
+        {**one, "pod": 3, "replica": 3, "server": 1},
+        controls,
+    ),
+)
+control_plane.never(
+    "two_pods_on_one_unit",
+    "Two pods that each request the only unit of a node are both bound to it.",
+    breaks="capacity_is_kept",
+    without=["bind.fits"],
+    script=Script(
+        (
+            *first,
+            "scale_up",
+            *second,
+            *observed,
+            "server_observe",
+            "watch_event",
+            ("bind", {"p": 0}),
+            "write",
+            ("bind", {"p": 1}),
+            "write",
+        ),
+        {**one, "replica": 2, "server": 1},
+        both,
+    ),
+)
+control_plane.never(
+    "second_binding",
+    "A pod that is bound is bound again.",
+    breaks="bound_once",
+    without=["write.not_bound"],
+    script=Script((*first, *observed, "bind", "write", "bind", "write"), {**one, "pod": 1, "version": 4, "server": 1}, both),
 )

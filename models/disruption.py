@@ -4,12 +4,13 @@ For any number of pods and API servers. Each needed pod, and each unit of `statu
 pod keeps. An API server takes one allowance and lists the pod in `disruptedPods` by one compare-and-swap, and deletes the pod
 afterwards. The evicted pod need not be the one that kept the allowance: then that one takes over its place.
 
-Pods that fail by themselves are excused.
+Pods that fail by themselves are excused. Until the first disruption is allowed, the workload may have too few pods.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -30,6 +31,16 @@ disruption = Specification(
     "Evictions leave as many healthy pods as a disruption budget needs.",
     (Pod, Place, Server),
     universes=({"pod": 2, "place": 2, "server": 2}, {"pod": 3, "place": 3, "server": 2}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            NO_FENCING,
+            (
+                "The controller forgets an entry of `disruptedPods` after two minutes, so a pod whose deletion takes longer "
+                "to be applied or observed counts as healthy again."
+            ),
+        ),
+    ),
 )
 
 STATUS = "the controller observes which pods are healthy; a failure that it has not observed yet counts as one that comes later"
@@ -39,16 +50,17 @@ allowance = disruption.relation("allowance", Place, says="there are disruptionsA
 healthy = disruption.relation("healthy", Pod)
 disrupted = disruption.relation("disrupted", Pod, says="it is listed in disruptedPods, or was deleted after that")
 keeps = disruption.relation("keeps", Pod, Place)
-excused = disruption.relation("excused", Place, says="its pod has failed by itself, or there was none yet")
+excused = disruption.relation("excused", Place, says="its pod has failed by itself")
+opened = disruption.relation("opened", ghost=True, says="the controller has allowed a disruption, now or earlier")
 has_read = disruption.relation("has_read", Server, Place, says="the server has read a status with this allowance")
 is_current = disruption.relation("is_current", Server, says="the budget has not changed since the server has read it")
 
 disruption.init("pods", forall(Pod, Place, lambda p, x: ~healthy(p) & ~disrupted(p) & ~keeps(p, x)))
-disruption.init("budget", forall(Place, Server, lambda x, s: ~allowance(x) & excused(x) & ~is_current(s)))
+disruption.init("budget", forall(Place, Server, lambda x, s: ~allowance(x) & ~excused(x) & ~is_current(s)) & ~opened())
 
 
 def counts(x: Place) -> Formula:
-    return (needed(x) | allowance(x)) & ~excused(x)
+    return ((needed(x) & opened()) | allowance(x)) & ~excused(x)
 
 
 def give(do: Action, p: Pod, x: Place) -> None:
@@ -76,7 +88,7 @@ def fail(do: Action, p: Pod) -> None:
 
 @disruption.action
 def keep(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a spare pod fills a slot from now on whose pod had failed."""
+    """Nothing happens, but a spare pod fills a slot from now on that had none, or whose pod had failed."""
     give(do, p, x)
 
 
@@ -84,8 +96,10 @@ def keep(do: Action, p: Pod, x: Place) -> None:
 def allow(do: Action, p: Pod, x: Place) -> None:
     """The controller counts a healthy pod beyond those that are needed, and allows one more disruption."""
     do.require(~needed(x), "beyond_the_needed")
+    do.require(forall(Place, lambda y: needed(y) >> exists(Pod, lambda q: keeps(q, y))), "needed_are_healthy")
     give(do, p, x)
     do.add(allowance, x)
+    do.add(opened)
     do.remove(is_current, ANY)
 
 
@@ -149,9 +163,10 @@ def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
     return (keeps(p, x) & keeps(p, y)) >> (x == y)
 
 
-@disruption.invariant(source="PodDisruptionBudget; Eviction API", assumes=(STATUS,))
+@disruption.invariant(source="PodDisruptionBudget; Eviction API", assumes=(STATUS, ONE_WRITER))
 def budget_is_kept(x: Place) -> Formula:
-    """Each needed pod and each allowed disruption has a healthy pod, but for those that have failed by themselves."""
+    """Once a disruption was allowed, each needed pod and each allowed disruption has a healthy pod, but for those that have
+    failed by themselves."""
     return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
 
 
@@ -173,19 +188,35 @@ disruption.sometimes(
     "either_pod_is_evicted",
     "The pod that was needed is evicted, and the other one takes its slot.",
     Script((*both_healthy, "read", ("evict", {"p": 0}), ("delete", {"p": 0})), two, one_needed),
-    exists(Place, lambda x: needed(x) & ~excused(x)),
+    exists(Pod, Place, lambda p, x: needed(x) & keeps(p, x)),
 )
-disruption.mutant(
+disruption.never(
     "allowance_is_used_twice",
     "Two API servers read the same allowance, and both evict a pod.",
     breaks="budget_is_kept",
     without=["evict.compare_and_swap"],
     script=Script((*both_healthy, *both_read, ("evict", {"s": 0, "p": 0}), ("evict", {"s": 1, "p": 1})), two, one_needed),
 )
-disruption.mutant(
+disruption.never(
     "disrupted_pods_are_counted",
     "The controller counts a pod as healthy whose eviction is in flight, and allows another disruption.",
     breaks="budget_is_kept",
     without=["allow.is_not_disrupted"],
     script=Script((*both_healthy, "read", ("evict", {"p": 1}), ("allow", {"p": 1}), ("delete", {"p": 1})), two, one_needed),
+)
+disruption.never(
+    "only_needed_pod_is_evicted",
+    "One pod is needed, and one is healthy. No pod fails, and that one is evicted.",
+    breaks="budget_is_kept",
+    without=["allow.needed_are_healthy"],
+    script=Script(
+        ("become_healthy", "allow", "read", "evict", "delete"), {**two, "pod": 1}, one_needed, ends=~exists(Pod, healthy)
+    ),
+)
+disruption.never(
+    "needed_pod_counts_as_spare",
+    "The only pod counts as the needed one, and for an allowed disruption.",
+    breaks="pods_count_once",
+    without=["allow.is_spare"],
+    script=Script(("become_healthy", "keep", "allow"), {**two, "pod": 1}, one_needed),
 )

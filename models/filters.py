@@ -7,7 +7,7 @@ filter for resources.
 
 from __future__ import annotations
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -32,6 +32,20 @@ filters = Specification(
     "Pods are bound to nodes that they select and tolerate, apart from pods with which they conflict.",
     (Pod, Node, Taint, Key),
     universes=({"pod": 2, "node": 1, "taint": 1, "key": 1}, {"pod": 2, "node": 2, "taint": 1, "key": 1}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            (
+                "The scheduler does not always count all pods: a former leader can still bind, a binding without a response "
+                "counts as failed, and a list can come from an API server that lags."
+            ),
+            (
+                "The scheduler decides by its cached node. A label or a taint can change before the binding, and a pod that "
+                "names its node passes no filter."
+            ),
+            "If two pods of a node have the same host port, it counts as free when one of them is deleted.",
+        ),
+    ),
 )
 
 COUNTED = "one scheduler at a time, which counts all pods that are bound (scheduling.all_are_counted)"
@@ -42,6 +56,14 @@ tolerates = filters.relation("tolerates", Pod, Taint, rigid=True)
 same_port = filters.relation("same_port", Pod, Pod, rigid=True, says="they want the same host port")
 repels = filters.relation("repels", Pod, Pod, Key, rigid=True, says="the first pod's anti-affinity has a term for the second")
 near = filters.relation("near", Node, Node, Key, rigid=True, says="the nodes have the same value of the key")
+same_machine = filters.relation(
+    "same_machine", Node, Node, rigid=True, says="they are one node, perhaps before and after a change"
+)
+filters.axiom(
+    "machines",
+    forall(Node, Node, lambda n, m: same_machine(n, n) & (same_machine(n, m) >> same_machine(m, n))),
+    "equality is reflexive and symmetric",
+)
 filters.axiom("ports_are_mutual", forall(Pod, lambda p, q: same_port(p, q) >> same_port(q, p)), "equality is symmetric")
 filters.axiom("near_both", forall(Node, Node, Key, lambda n, m, k: near(n, m, k) >> near(m, n, k)), "equality is symmetric")
 
@@ -56,7 +78,7 @@ def assume(do: Action, p: Pod, n: Node) -> None:
     """All filters accept a node for a pod, and the scheduler counts the pod there from now on."""
     do.require(selects(p, n), "node_affinity")
     do.require(forall(Taint, lambda t: tainted(n, t) >> tolerates(p, t)), "taint_toleration")
-    do.require(forall(Pod, lambda q: counts(q, n) >> ~same_port(p, q)), "node_ports")
+    do.require(forall(Pod, Node, lambda q, m: (counts(q, m) & same_machine(n, m)) >> ~same_port(p, q)), "node_ports")
     do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(p, q, k)), "own_anti_affinity")
     do.require(forall(Pod, Node, Key, lambda q, m, k: (counts(q, m) & near(n, m, k)) >> ~repels(q, p, k)), "their_anti_affinity")
     do.add(counts, p, n)
@@ -94,19 +116,21 @@ def counted_are_accepted(p: Pod, n: Node, t: Taint) -> Formula:
 
 @filters.invariant
 def counted_are_apart(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
-    return (counts(p, n) & counts(q, m) & (p != q)) >> (~(same_port(p, q) & (n == m)) & ~(repels(p, q, k) & near(n, m, k)))
+    return (counts(p, n) & counts(q, m) & (p != q)) >> (
+        ~(same_port(p, q) & same_machine(n, m)) & ~(repels(p, q, k) & near(n, m, k))
+    )
 
 
 @filters.corollary(using=("bound_are_counted", "counted_are_accepted"), source="NodeAffinity, TaintToleration, NodeUnschedulable")
 def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
-    """A pod is on a node that it selects, and whose taints it tolerates."""
+    """A pod is on a node that it selects and whose taints it tolerates, as the scheduler has observed them."""
     return bound(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
 
 
 @filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED,))
-def ports_are_exclusive(p: Pod, q: Pod, n: Node) -> Formula:
+def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
     """No two pods of a node have the same host port."""
-    return (bound(p, n) & bound(q, n) & (p != q)) >> ~same_port(p, q)
+    return (bound(p, n) & bound(q, m) & same_machine(n, m) & (p != q)) >> ~same_port(p, q)
 
 
 @filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="InterPodAffinity", assumes=(COUNTED,))
@@ -134,24 +158,39 @@ filters.sometimes(
     Script((*placing(0), ("remove", {"p": 0}), ("forget", {"p": 0}), *placing(1)), one, forall(Pod, Pod, same_port)),
     exists(Pod, Node, bound),
 )
-filters.mutant(
+filters.never(
     "taints_are_ignored",
     "A pod is bound to a node whose taint it does not tolerate.",
     breaks="nodes_are_acceptable",
     without=["assume.taint_toleration"],
-    script=Script(placing(0), one),
+    script=Script(placing(0), one, forall(Pod, Node, Taint, lambda p, n, t: tainted(n, t) & ~tolerates(p, t))),
 )
-filters.mutant(
+filters.never(
     "only_own_terms",
     "The scheduler checks the anti-affinity of the new pod, but not that of the pods that are there.",
     breaks="domains_are_exclusive",
     without=["assume.their_anti_affinity"],
-    script=Script((*placing(0), *placing(1)), one),
+    script=Script(
+        (*placing(0), *placing(1)),
+        one,
+        forall(Node, Node, Key, near) & exists(Pod, Pod, Key, lambda p, q, k: (p != q) & repels(p, q, k)),
+    ),
 )
-filters.mutant(
+filters.never(
     "terminating_pods_are_forgotten",
     "The scheduler no longer counts a pod whose containers still listen on their port.",
     breaks="ports_are_exclusive",
     without=["forget.is_not_bound"],
-    script=Script((*placing(0), ("forget", {"p": 0}), *placing(1)), one),
+    script=Script((*placing(0), ("forget", {"p": 0}), *placing(1)), one, forall(Pod, Pod, same_port)),
+)
+filters.never(
+    "port_after_a_new_label",
+    "A node gets a new label, and then a second pod with the same host port.",
+    breaks="ports_are_exclusive",
+    without=["assume.node_ports"],
+    script=Script(
+        (("assume", {"p": 0, "n": 0}), "bind", ("assume", {"p": 1, "n": 1}), ("bind", {"p": 1})),
+        {**one, "node": 2},
+        forall(Pod, Pod, same_port) & forall(Node, Node, same_machine),
+    ),
 )

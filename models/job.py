@@ -7,8 +7,8 @@ it. It may crash between any two of its writes: all that it knows is stored.
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import ONE_WRITER
-from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -29,6 +29,17 @@ job = Specification(
     "A Job keeps to its parallelism and its completions, and counts each success once.",
     (Pod, Task, Lane),
     universes=({"pod": 2, "task": 1, "lane": 2}, {"pod": 2, "task": 2, "lane": 1}, {"pod": 3, "task": 2, "lane": 2}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            NO_FENCING,
+            (
+                "In 1.34 the controller does not wait until its cache has its own writes, so a Job can run a pod after its "
+                "last completion (kubernetes#130103). 1.36 waits."
+            ),
+            "A pod that is being deleted can still succeed. Here it counts as failed.",
+        ),
+    ),
 )
 
 OWN_WRITES = "the controller has observed the pods that it has created (replica_set.no_surplus_pods)"
@@ -134,28 +145,38 @@ def only_created_pods_work(p: Pod, t: Task, x: Lane) -> Formula:
     return (active(p) | succeeded(p) | works_on(p, t) | runs_in(p, x)) >> created(p)
 
 
-@job.invariant(source="Job, parallelism", assumes=(ONE_WRITER, OWN_WRITES))
+@job.invariant(source="Job, parallelism", assumes=(ONE_WRITER, OWN_WRITES), layer=1, using=("only_created_pods_work",))
 def parallelism_is_kept(p: Pod, q: Pod, x: Lane) -> Formula:
-    """At most `parallelism` pods are active."""
-    return (active(p) & active(q) & runs_in(p, x) & runs_in(q, x)) >> (p == q)
+    """At most `parallelism` pods are active: each has a lane for itself."""
+    alone = (active(q) & runs_in(p, x) & runs_in(q, x)) >> (p == q)
+    return active(p) >> (exists(Lane, lambda y: runs_in(p, y)) & alone)
 
 
-@job.invariant(source="Job, completions", assumes=(ONE_WRITER, OWN_WRITES))
-def completions_not_exceeded(p: Pod, q: Pod, t: Task) -> Formula:
-    """At most `completions` pods are active or have succeeded."""
-    return ((active(p) | succeeded(p)) & (active(q) | succeeded(q)) & works_on(p, t) & works_on(q, t)) >> (p == q)
-
-
-@job.invariant(source="KEP-2307, Job tracking without lingering pods")
+@job.invariant(source="KEP-2307, Job tracking without lingering pods", assumes=(ONE_WRITER,))
 def successes_count_once(p: Pod) -> Formula:
     """No success is lost, and none is counted twice."""
     return (succeeded(p) >> is_known_success(p)) & ~twice(p)
 
 
-@job.invariant(source="Job, the condition Complete")
+@job.invariant(
+    source="Job, completions",
+    assumes=(ONE_WRITER, OWN_WRITES),
+    layer=1,
+    using=("only_created_pods_work", "successes_count_once"),
+)
+def completions_not_exceeded(p: Pod, q: Pod, t: Task) -> Formula:
+    """At most `completions` pods are active or have succeeded: each has a task for itself."""
+    alone = ((active(q) | succeeded(q)) & works_on(p, t) & works_on(q, t)) >> (p == q)
+    return (active(p) | succeeded(p)) >> (exists(Task, lambda u: works_on(p, u)) & alone)
+
+
+@job.invariant(source="Job, the condition Complete", assumes=(ONE_WRITER,))
 def complete_jobs_are_done(t: Task) -> Formula:
     """A complete Job has had as many successes as completions."""
     return complete() >> exists(Pod, lambda p: succeeded(p) & works_on(p, t))
+
+
+job.leaves_epr("completions_not_exceeded", "each pod has a task, and `finish`, which changes no pod, needs a pod for each task")
 
 
 @job.picture(Pod)
@@ -175,31 +196,59 @@ job.sometimes(
     Script((first, ("fail", {"p": 0}), second, "succeed", *counting, "finish"), one),
     complete(),
 )
-job.mutant(
+job.never(
     "successes_are_ignored",
     "The controller compares only its active pods with the completions.",
     breaks="completions_not_exceeded",
     without=["create.successes_are_counted"],
     script=Script((first, "succeed", second), one),
 )
-job.mutant(
+job.never(
     "finalizer_goes_first",
     "A pod disappears before the status lists it, as before KEP-2307, and its work is done again.",
     breaks="completions_not_exceeded",
     without=["untrack.is_listed"],
     script=Script((first, "succeed", "untrack", second), one),
 )
-job.mutant(
+job.never(
     "counted_while_tracked",
     "The controller counts a pod, crashes before it removes the finalizer, and counts the pod again.",
     breaks="successes_count_once",
     without=["count.is_untracked"],
     script=Script((first, "succeed", "list_success", "count", "list_success", "count"), one),
 )
-job.mutant(
+job.never(
     "no_parallelism",
     "The controller creates a pod for each missing success.",
     breaks="parallelism_is_kept",
     without=["create.below_parallelism"],
     script=Script((first, second), {**one, "task": 2}),
+)
+job.never(
+    "pods_are_not_counted",
+    "A Job with a parallelism of one has two active pods.",
+    breaks="parallelism_is_kept",
+    forgets=["create.runs_in"],
+    script=Script((first, second), {**one, "task": 2}),
+)
+job.never(
+    "one_pod_for_two_completions",
+    "One pod is taken for two of the completions.",
+    breaks="one_task",
+    without=["create.new_pod"],
+    script=Script((("create", {"p": 0, "t": 0}), ("create", {"p": 0, "t": 1})), {**one, "task": 2, "lane": 2}),
+)
+job.never(
+    "success_is_lost",
+    "A pod succeeds, and may disappear before the status lists it.",
+    breaks="successes_count_once",
+    without=["untrack.is_listed"],
+    script=Script((first, "succeed", ("untrack", {"p": 0})), one),
+)
+job.never(
+    "complete_too_early",
+    "A Job of two completions is complete after one success.",
+    breaks="complete_jobs_are_done",
+    without=["finish.enough_successes"],
+    script=Script((first, "succeed", *counting, "finish"), {**one, "task": 2}),
 )

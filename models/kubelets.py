@@ -11,7 +11,7 @@ it has confirmed.
 
 from __future__ import annotations
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -32,6 +32,20 @@ kubelets = Specification(
     "At most one pod of an identity runs, if deletions wait for the kubelet.",
     (Pod, Identity, Kubelet),
     universes=({"pod": 2, "identity": 1, "kubelet": 2}, {"pod": 3, "identity": 2, "kubelet": 2}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            (
+                "Deletions do not always wait for the kubelet. Users force them, and so does the pod garbage collector for "
+                "nodes that are deleted or out of service."
+            ),
+            (
+                "A kubelet that restarts can get its list from an API server that lags, and start a removed pod again "
+                "(kubernetes#59848)."
+            ),
+            "After etcd is restored from a backup, a pod can run twice.",
+        ),
+    ),
 )
 
 FORCE = "no pod is deleted with a grace period of 0 before its containers have stopped"
@@ -224,7 +238,7 @@ kubelets.mutant(
     actions=[force_delete],
     script=Script((*begin(0, 0), "force_delete", *begin(1, 1)), one),
 )
-kubelets.mutant(
+kubelets.never(
     "kubernetes_59848",
     "A kubelet restarts, lists from a server that lags, and starts a removed pod again.",
     breaks="one_running_pod_per_identity",
@@ -242,4 +256,11 @@ kubelets.mutant(
         ),
         one,
     ),
+)
+kubelets.never(
+    "confirmed_while_running",
+    "A deleted pod is removed while its containers run, and its replacement starts on another node.",
+    breaks="one_running_pod_per_identity",
+    without=["confirm.containers_have_stopped"],
+    script=Script((*begin(0, 0), "delete", "confirm", *begin(1, 1)), one),
 )

@@ -30,7 +30,7 @@ from collections.abc import Callable, Mapping
 from fractions import Fraction
 from typing import Any
 
-from kubeproof.models.logic import Action, Element, Formula, Real, Specification, View, exists, forall, ite, number
+from kubeproof.models.logic import Action, Element, Formula, Real, Release, Specification, View, exists, forall, ite, number
 from kubeproof.models.logic.specification import Script
 
 
@@ -61,6 +61,23 @@ lease = Specification(
     universes=(
         {"member": 1, "term": 1, "lease": 1, "keepalive": 1, "passage": 1},
         {"member": 2, "term": 2, "lease": 2, "keepalive": 1, "passage": 1},
+    ),
+    release=Release(
+        "etcd",
+        differs=(
+            (
+                "A revocation counts only in the term in which the lease was found expired. etcd forwards the proposal of a "
+                "deposed leader, so a lease that was just renewed can end."
+            ),
+            (
+                "A keepalive always needs a quorum, and waits for the committed entries. etcd can skip both, and then renews "
+                "a lease that is revoked."
+            ),
+            (
+                "A renewal does not count if a checkpoint comes between. In etcd it does, and the lease keeps only the time "
+                "that was left."
+            ),
+        ),
     ),
 )
 
@@ -502,13 +519,13 @@ def revoked_only_if_expired(x: Lease, t: Term, after: After) -> Formula:
 
 @lease.invariant(source=LEASE_API, assumes=(CLOCKS, CONSENSUS))
 def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
-    """A lease that is revoked as expired has lived for its time to live since it was granted."""
+    """A lease that is revoked as expired has lived for its time to live since it was granted, by the fastest clock."""
     return expired_in(x, t) >> outlived(x, since_granted(x))
 
 
 @lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, CONSENSUS, READ_INDEX))
 def keepalive_is_honest(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
-    """A client that receives a time to live has it, counted from the moment at which the leader was confirmed."""
+    """A client that receives a time to live has it by the fastest clock, from the moment at which the leader was confirmed."""
     return (renewed(m, t, a) & expired_in(lease_of(a), u)) >> outlived(lease_of(a), since_ensured(a))
 
 
@@ -666,7 +683,7 @@ lease.mutant(
         {**pair, "lease": 1, "keepalive": 1},
     ),
 )
-lease.mutant(
+lease.never(
     "proposal_is_forwarded",
     "A leader confirms its leadership, proposes, and is deposed: the newer one revokes a lease that it has just renewed.",
     breaks="keepalive_is_honest",
@@ -715,7 +732,7 @@ lease.mutant(
         {**pair, "lease": 1, "keepalive": 1},
     ),
 )
-lease.mutant(
+lease.never(
     "fast_lease_keep_alive",
     "A leader that knows the lease does not wait until it has applied the committed entries, and renews a revoked lease.",
     breaks="no_renew_after_revoke",
@@ -747,6 +764,40 @@ lease.mutant(
         ),
         {**pair, "lease": 1, "keepalive": 1},
     ),
+)
+lease.never(
+    "revoked_at_once",
+    "A lease is revoked as expired, although no time has passed since the leader applied its grant.",
+    breaks="revoked_only_if_expired",
+    without=["propose_expired.expired"],
+    script=Script((*leads(0, 0), *grants(0, 0), "propose_expired", "revoke_expired"), {**pair, "lease": 1, "keepalive": 1}),
+)
+lease.never(
+    "expires_early",
+    "A lease ends as expired before its time to live has passed.",
+    breaks="granted_lives_for_ttl",
+    without=["propose_expired.expired"],
+    script=Script(
+        (*leads(0, 0), *grants(0, 0), *expires),
+        {**pair, "lease": 1, "keepalive": 1},
+        forall(Passage, Lease, lambda p, x: clock_ratio * passes(p) < ttl(x)),
+    ),
+)
+lease.never(
+    "granted_lease_is_not_found",
+    "A lease is granted, and a later keepalive does not find it.",
+    breaks="not_found_is_honest",
+    without=["answer_not_found.applied_grants"],
+    script=Script(
+        (*leads(0, 0), *grants(0), "ask", "ensure_leadership", "answer_not_found"), {**pair, "lease": 1, "keepalive": 1}
+    ),
+)
+lease.never(
+    "lock_is_taken_twice",
+    "Two living leases take the lock.",
+    breaks="one_living_owner",
+    without=["take_lock.is_free"],
+    script=Script((*leads(0, 0), *grants(0), *grants(1), ("take_lock", {"x": 0}), ("take_lock", {"x": 1})), pair),
 )
 
 # ---- guards that are redundant for safety

@@ -24,9 +24,10 @@ from collections.abc import Mapping
 from fractions import Fraction
 
 from kubeproof.models import raft as consensus
-from kubeproof.models.logic import ANY, Action, Element, Formula, Real, Specification, View, exists, forall, number
+from kubeproof.models.logic import ANY, Action, Element, Formula, Real, Release, Specification, View, exists, forall, number
 from kubeproof.models.logic.specification import Axiom, Script
 from kubeproof.models.raft import Node, Quorum, Term, raft
+from kubeproof.models.reads import ONE_WINNER
 
 
 class Heartbeat(Element):
@@ -44,6 +45,17 @@ lease_reads = Specification(
     universes=(
         {"node": 2, "quorum": 2, "term": 2, "heartbeat": 1, "passage": 1},
         {"node": 3, "quorum": 2, "term": 3, "heartbeat": 1, "passage": 1},
+    ),
+    release=Release(
+        "etcd-io/raft",
+        differs=(
+            (
+                "A leader counts its lease from the sending of a heartbeat, for less than an election timeout. The release "
+                "counts from the response, for nearly two, so its lease-based reads can be stale."
+            ),
+            "A member does not vote for an election timeout after a restart or a newer term. The release does not wait.",
+        ),
+        unmet=("Nothing bounds the rates of clocks: that of a paused leader stops.",),
     ),
 )
 
@@ -248,7 +260,7 @@ def leader_started_term(n: Node, t: Term) -> Formula:
     return leader(n, t) >> (started(t) & reached(n, t))
 
 
-@lease_reads.invariant(source=consensus.RAFT)
+@lease_reads.invariant(source=consensus.RAFT, assumes=(ONE_WINNER,))
 def election_safety(n: Node, k: Node, t: Term) -> Formula:
     """At most one leader is elected in a term."""
     return (leader(n, t) & leader(k, t)) >> (n == k)
@@ -461,7 +473,7 @@ lease_reads.mutant(
         two_of_three & equal_clocks,
     ),
 )
-lease_reads.mutant(
+lease_reads.never(
     "votes_during_lease",
     "Members vote even directly after a message from a leader: etcd's leases without CheckQuorum.",
     breaks="no_newer_leader_during_lease",
@@ -489,6 +501,13 @@ lease_reads.mutant(
         three,
         two_of_three & equal_clocks,
     ),
+)
+lease_reads.never(
+    "second_leader_of_a_term",
+    "Two members are elected in one term.",
+    breaks="election_safety",
+    without=["become_leader.no_other_leader"],
+    script=Script((*elects(0, 0, 1), ("become_leader", {"n": 1, "t": 0})), three, two_of_three),
 )
 
 # ---- guards that are redundant for safety

@@ -28,7 +28,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from kubeproof.models.logic import Action, Element, Formula, Real, Specification, View, exists, forall, iff, ite, number
+from kubeproof.models.logic import Action, Element, Formula, Real, Release, Specification, View, exists, forall, iff, ite, number
 from kubeproof.models.logic.specification import Script
 
 
@@ -76,6 +76,19 @@ membership = Specification(
         {"node": 2, "quorum": 2, "voters": 1, "config": 1, "entry": 2, "append": 1, "term": 2, "index": 2, "version": 2},
         {"node": 2, "quorum": 2, "voters": 2, "config": 2, "entry": 3, "append": 1, "term": 3, "index": 3, "version": 3},
         {"node": 3, "quorum": 2, "voters": 2, "config": 3, "entry": 4, "append": 1, "term": 3, "index": 4, "version": 3},
+    ),
+    release=Release(
+        "etcd-io/raft",
+        unmet=(
+            (
+                "A vote request waits until the member's state is stored. With `AsyncStorageWrites`, v3.7.0 does not wait, "
+                "and a leader can lack a committed entry."
+            ),
+            (
+                "A member applies changes in the order of its log. In v3.7.0 an application can apply an older change over "
+                "the configuration of a newer snapshot."
+            ),
+        ),
     ),
 )
 
@@ -1535,7 +1548,7 @@ def advance_commit_by_log(do: Action, n: Node, t: Term, z: Entry, q: Quorum) -> 
 old_one_wins: Calls = [("restart", {"n": 0}), *wins(0, 2)]
 """Member 0, which has not applied the change, wins the same term by the old configuration."""
 
-membership.mutant(
+membership.never(
     "raft_456",
     "A member may campaign with committed changes that it has not applied, as in the published TLA+ model "
     "(etcd-io/raft#456): two leaders in one term.",
@@ -1596,7 +1609,7 @@ membership.mutant(
     actions=[restart_with_older_commit],
     script=Script((*enters_and_leaves, *learns_and_wins, ("restart_with_older_commit", {"n": 0}), *wins(0, 2)), two, one_by_one),
 )
-membership.mutant(
+membership.never(
     "vote_request_before_write",
     "MsgVote is sent before term, vote and log are written, as with etcd's AsyncStorageWrites: a member that loses its "
     "campaign and part of its log in a restart is elected by a vote for its former log.",
@@ -1632,6 +1645,53 @@ membership.mutant(
         ),
         {**two, "node": 5, "quorum": 5, "voters": 3, "term": 4},
     ),
+)
+
+fixed = {**two, "voters": 1, "config": 1, "version": 1}
+"""Two members, whose configuration does not change."""
+skips_two_changes = exists(Term, Entry, outrun) & forall(Entry, lambda e: chosen(e) >> (e == entry_0))
+"""The history says that a choice is two changes ahead, and has no such choice."""
+
+
+def commits_alone(n: int, e: int) -> Calls:
+    """Leader n proposes entry e, and commits it by its own acknowledgement."""
+    return [("propose", {"n": n, "e": e}), *stores(n, e), ("advance_commit", {"n": n, "e": e})]
+
+
+membership.never(
+    "both_elect_themselves",
+    "Two members each become leader of one term by their own vote.",
+    breaks="one_leader_per_term",
+    without=["become_leader.incoming_half"],
+    script=Script((*wins(0, 1), *wins(1, 1)), fixed),
+)
+membership.never(
+    "both_commit_alone",
+    "Two members each commit an entry that the other does not have.",
+    breaks="state_machine_safety",
+    without=["become_leader.incoming_half", "advance_commit.incoming_half"],
+    script=Script((*wins(0, 1), *commits_alone(0, 1), *wins(1, 2), *commits_alone(1, 2)), fixed),
+)
+membership.never(
+    "write_commits_an_entry",
+    "A member starts to write a commit index that no leader has counted.",
+    breaks="every_write_is_justified",
+    without=["hand_over.own_commit"],
+    script=Script((*wins(0, 1), ("propose", {"e": 1}), ("hand_over", {"x": 1})), fixed),
+)
+membership.never(
+    "changes_without_witness",
+    "Two changes are committed, and no choice shows which quorum has counted them.",
+    breaks="every_outrun_configuration_has_witness",
+    forgets=["advance_commit.chosen"],
+    script=Script(enters_and_leaves, two, one_by_one, ends=skips_two_changes),
+)
+membership.never(
+    "changes_without_top",
+    "Two changes are committed, and no choice before the next term includes them.",
+    breaks="every_term_has_top",
+    forgets=["advance_commit.chosen"],
+    script=Script(enters_and_leaves, two, one_by_one, ends=skips_two_changes),
 )
 
 # ---- guards that are redundant for safety

@@ -35,6 +35,7 @@ from kubeproof.models.logic import (
     Formula,
     Function,
     Relation,
+    Release,
     Specification,
     View,
     exists,
@@ -68,6 +69,19 @@ mvcc = Specification(
     universes=(
         {"key": 1, "value": 1, "revision": 3, "version": 2},
         {"key": 2, "value": 2, "revision": 4, "version": 3},
+    ),
+    release=Release(
+        "etcd",
+        unmet=(
+            (
+                "A transaction changes each key at most once. etcd 3.4 to 3.7 accept some that delete and put one key, and "
+                "since 3.5 a compaction can then lose the key (etcd#22376)."
+            ),
+            (
+                "All members apply a transaction with the same result. In 3.4 to 3.6 they can diverge if it reads a compacted"
+                " revision (etcd#18667)."
+            ),
+        ),
     ),
 )
 
@@ -125,6 +139,7 @@ told_revision = mvcc.relation("told_revision", Revision, says="a response to a c
 
 floor = mvcc.function("floor", Key, to=Revision, ghost=True, says="the latest record that others were removed for")
 stored_floor = mvcc.function("stored_floor", Key, to=Revision, ghost=True, says="the same for the stored records")
+last_told = mvcc.function("last_told", to=Revision, ghost=True, says="the revision of the latest linearizable response")
 compared = mvcc.relation(
     "compared", Key, Revision, ghost=True, says="the latest change of the key that a compare of the transaction has read"
 )
@@ -206,7 +221,8 @@ mvcc.init(
 mvcc.init(
     "history",
     forall(Revision, Key, Revision, lambda r, k, p: ~swapped(k, p, r) & ~read_found(r, k, p) & ~read_absent(r, k, p))
-    & forall(Revision, Key, lambda r, k: ~told_revision(r) & (floor(k) == revision_0) & (stored_floor(k) == revision_0)),
+    & forall(Revision, Key, lambda r, k: ~told_revision(r) & (floor(k) == revision_0) & (stored_floor(k) == revision_0))
+    & (last_told() == revision_0),
 )
 
 # ---- transactions
@@ -332,6 +348,7 @@ def tell_revision(do: Action) -> None:
     """The header of a linearizable response carries the revision: the member has applied all committed entries."""
     do.require(applied_revision() == last_revision(), "log_is_replayed")
     do.add(told_revision, current_revision())
+    do.set(last_told, lambda: current_revision())
 
 
 # ---- compaction
@@ -550,10 +567,15 @@ def told_revision_never_falls(r: Revision) -> Formula:
     return known & ((told_revision(r) & (applied_revision() == last_revision())) >> (r <= current_revision()))
 
 
-@mvcc.step(source=GUARANTEES)
-def told_revisions_go_on(r: Revision, s: Revision, after: After) -> Formula:
+@mvcc.invariant
+def last_told_is_past() -> Formula:
+    return last_told() <= last_revision()
+
+
+@mvcc.step(source=GUARANTEES, assumes=(DURABLE_LOG,))
+def told_revisions_go_on(after: After) -> Formula:
     """A linearizable response carries no lower revision than an earlier one."""
-    return (told_revision(s) & ~told_revision(r) & after(told_revision(r))) >> (s <= r)
+    return last_told() <= after(last_told())
 
 
 # ---- promised properties: create revision, version
@@ -801,7 +823,7 @@ def compact_remove_orphan(do: Action, k: Key, p: Revision) -> None:
     do.remove(record, p, k)
 
 
-mvcc.mutant(
+mvcc.never(
     "etcd_18089",
     "A compaction at the revision of a tombstone removes it: a watcher from there misses the deletion.",
     breaks="compaction_keeps_watch_history",
@@ -845,7 +867,7 @@ mvcc.mutant(
     actions=[restart_without_log],
     script=Script((*txn(1, "txn_put_new"), "tell_revision", "restart_without_log"), one_key),
 )
-mvcc.mutant(
+mvcc.never(
     "revision_used_twice",
     "A new transaction starts before the log is replayed, at a revision that was used already.",
     breaks="read_at_revision_is_stable",
@@ -885,7 +907,7 @@ mvcc.mutant(
     breaks="compare_and_swap",
     actions=[txn_compare_with_own_writes],
 )
-mvcc.mutant(
+mvcc.never(
     "tombstone_before_older",
     "A tombstone is removed before the records that it hides: after a crash the key exists again.",
     breaks="read_sees_what_was_committed",
@@ -904,6 +926,109 @@ mvcc.mutant(
     "A read below the compact revision is served from the remaining records.",
     breaks="read_misses_nothing",
     without=["read_nothing.not_compacted"],
+)
+
+created = txn(1, "txn_put_new")
+mvcc.never(
+    "restart_ahead_of_the_log",
+    "A member restarts with a revision whose transaction it has not stored.",
+    breaks="current_is_applied",
+    without=["restart.not_more"],
+    script=Script((*created, ("restart", {"r": 1})), one_key),
+)
+mvcc.never(
+    "empty_revision",
+    "A transaction that changes nothing gets a revision.",
+    breaks="revisions_are_total",
+    without=["txn_end.changes_something"],
+    script=Script(txn(1), one_key),
+)
+mvcc.never(
+    "revision_is_skipped",
+    "The first transaction skips a revision.",
+    breaks="revisions_go_on",
+    without=["txn_begin.next_revision"],
+    script=Script(txn(2, "txn_put_new"), one_key),
+)
+mvcc.never(
+    "change_after_the_end",
+    "A second key is created at the revision of a transaction that has finished.",
+    breaks="committed_changes_stay",
+    without=["txn_put_new.in_transaction"],
+    script=Script((*created, ("txn_put_new", {"k": 1, "r": 1})), {**one_key, "key": 2}),
+)
+mvcc.never(
+    "record_is_replaced",
+    "A transaction puts two values into one key.",
+    breaks="append_only",
+    without=["txn_put_new.once_in_transaction"],
+    script=Script(("txn_begin", ("txn_put_new", {"v": 0}), ("txn_put_new", {"v": 1})), {**one_key, "value": 2}),
+)
+mvcc.never(
+    "replay_keeps_the_revision",
+    "A response carries a revision. After a crash and the replay, the store has that of the empty store.",
+    breaks="told_revision_never_falls",
+    forgets=["replay.current_revision"],
+    script=Script((*created, "tell_revision", "restart", "replay"), one_key, ends=current_revision() == revision_0),
+)
+mvcc.never(
+    "response_before_the_replay",
+    "Responses carry one revision, then the next, and after a crash the first one again.",
+    breaks="told_revisions_go_on",
+    without=["tell_revision.log_is_replayed"],
+    script=Script(("tell_revision", *created, "tell_revision", ("restart", {"r": 0}), "tell_revision"), one_key),
+)
+mvcc.never(
+    "life_goes_on_after_deletion",
+    "A deleted key is put again, and has the create revision of its first life.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put.not_deleted"],
+    script=Script((*created_and_deleted, "txn_begin", ("txn_put", {"c": 1})), one_key),
+)
+mvcc.never(
+    "second_put_has_version_1",
+    "The second put of a key has version 1.",
+    breaks="version_1_is_creation",
+    without=["txn_put.next_version"],
+    script=Script((*created, "txn_begin", ("txn_put", {"w": 0})), one_key),
+)
+mvcc.never(
+    "version_is_skipped",
+    "The second put of a key has version 3.",
+    breaks="version_counts_puts",
+    without=["txn_put.next_version"],
+    script=Script((*created, "txn_begin", ("txn_put", {"w": 2})), one_key),
+)
+mvcc.never(
+    "version_goes_on_after_deletion",
+    "A deleted key is put again, and has version 2.",
+    breaks="creation_begins_anew",
+    without=["txn_put.not_deleted"],
+    script=Script((*created_and_deleted, "txn_begin", ("txn_put", {"w": 1})), one_key),
+)
+mvcc.never(
+    "second_deletion",
+    "A deleted key is deleted again.",
+    breaks="deletes_what_exists",
+    without=["txn_delete.not_deleted"],
+    script=Script((*created_and_deleted, "txn_begin", "txn_delete"), one_key),
+)
+mvcc.never(
+    "compare_with_replaced_change",
+    "A transaction compares a key with its first change, and puts it although it has had a second.",
+    breaks="compare_and_swap",
+    without=["txn_compare.mod_revision"],
+    script=Script((*created, *txn(2, "txn_put"), "txn_begin", ("txn_compare", {"p": 1}), "txn_put"), one_key),
+)
+mvcc.never(
+    "compacted_key_is_not_found",
+    "After a compaction, a read does not find a key at the revision of its creation.",
+    breaks="read_misses_nothing",
+    without=["read_nothing.not_compacted"],
+    script=Script(
+        (*created, *txn(2, "txn_put"), ("compact", {"r": 2}), "compact_index", "compact_remove", ("read_nothing", {"r": 1})),
+        one_key,
+    ),
 )
 
 # ---- guards that are redundant for safety

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.logic import Action, Element, Formula, Real, Specification, View, exists, forall, number
+from kubeproof.models.logic import Action, Element, Formula, Real, Release, Specification, View, exists, forall, number
 from kubeproof.models.logic.specification import Script, Strength
 
 
@@ -30,9 +30,18 @@ class Passage(Element):
 
 nodes = Specification(
     "nodes",
-    "The node lifecycle controller evicts no node that renews its Lease within the grace period.",
+    "The node lifecycle controller evicts no node that renews its Lease in time, if its watch has a bounded delay.",
     (Node, Renewal, Passage, Real),
     universes=({"node": 1, "renewal": 1, "passage": 1}, {"node": 1, "renewal": 2, "passage": 2}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            (
+                "Nothing bounds the delay of a watch. Up to 1.36, a controller manager that was paused, or whose watch hangs,"
+                " declares healthy nodes unreachable (kubernetes#138698, kubernetes#85221)."
+            ),
+        ),
+    ),
 )
 
 DELAY = "while a controller is leader, its watch delivers a renewal within `delay`"
@@ -190,14 +199,18 @@ nodes.mutant(
     actions=[start_from_record],
     script=Script(("start", "stop", "time_passes", "renew", "time_passes", "start_from_record", "evict"), one),
 )
-nodes.mutant(
+nodes.never(
     "kubernetes_85221",
     "The watch of the Leases hangs, and healthy nodes seem to be dead.",
     breaks="no_healthy_node_is_evicted",
     without=["time_passes.seen_in_time"],
-    script=Script(("start", "time_passes", "renew", "time_passes", "evict"), one),
+    script=Script(
+        ("start", "time_passes", "renew", "time_passes", "evict"),
+        one,
+        ends=forall(Renewal, lambda r: (delay < age(r)) & (age(r) < grace)),
+    ),
 )
-nodes.mutant(
+nodes.never(
     "no_grace_period",
     "The controller evicts a node that has renewed its Lease in time, as it has observed.",
     breaks="evicted_was_silent",

@@ -22,6 +22,7 @@ from kubeproof.models.logic import (
     Element,
     Formula,
     Real,
+    Release,
     Specification,
     View,
     exists,
@@ -73,6 +74,15 @@ raft = Specification(
         {"node": 2, "quorum": 2, "value": 1, "append": 1, "heartbeat": 1, "snapshot": 1, "term": 2, "index": 2},
         {"node": 2, "quorum": 2, "value": 2, "append": 1, "heartbeat": 1, "snapshot": 1, "term": 3, "index": 2},
         {"node": 2, "quorum": 2, "value": 1, "append": 1, "heartbeat": 1, "snapshot": 1, "term": 3, "index": 3},
+    ),
+    release=Release(
+        "etcd-io/raft",
+        unmet=(
+            (
+                "A member's state is stored before it sends a message. With `AsyncStorageWrites`, v3.7.0 sends a vote request"
+                " first, and two entries can be committed at one index."
+            ),
+        ),
     ),
 )
 
@@ -655,7 +665,7 @@ def vote_is_stored(n: Node, t: Term, c: Node) -> Formula:
 @raft.invariant(source="Raft, section 5.2")
 def one_vote_per_term(n: Node, t: Term, c: Node, d: Node) -> Formula:
     """A member votes for at most one candidate in a term."""
-    return (voted(n, t, c) & voted(n, t, d)) >> (c == d)
+    return ((voted(n, t, c) | vote_granted(n, t, c)) & (voted(n, t, d) | vote_granted(n, t, d))) >> (c == d)
 
 
 @raft.invariant
@@ -697,7 +707,7 @@ def started_has_leader(t: Term) -> Formula:
 
 @raft.invariant(source="Ongaro's thesis, section 3.10")
 def leader_hands_over(t: Term, n: Node) -> Formula:
-    """Only leaders transfer leadership."""
+    """Leadership is transferred only in a term that has had a leader."""
     return timeout_now_sent(t, n) >> (started(t) & (t != term_0))
 
 
@@ -779,9 +789,9 @@ def snapshot_is_history(m: Snapshot, i: Index) -> Formula:
 
 
 @raft.invariant(layer=1, using=("log_within_its_reach",), source="the guard `state` of send_snapshot prevents no snapshot")
-def logs_have_no_gaps(n: Node, i: Index) -> Formula:
+def logs_have_no_gaps(n: Node, i: Index, j: Index, u: Term) -> Formula:
     """A log has an entry at every index up to its last."""
-    return log_reaches(n, i) >> exists(Term, lambda t: log(n, i, t))
+    return (log_reaches(n, i) | (log(n, j, u) & (i <= j))) >> exists(Term, lambda t: log(n, i, t))
 
 
 # ---- invariants: acknowledgements and choosable entries
@@ -916,7 +926,7 @@ def leader_append_only(n: Node, t: Term, i: Index, u: Term, after: After) -> For
 
 @raft.step(source="Raft, section 5.3")
 def committed_never_overwritten(n: Node, i: Index, u: Term, t: Term, j: Index, after: After) -> Formula:
-    """No member changes an entry that it has committed."""
+    """No member changes an entry up to its commit index, which a choice always justifies (every_commitment_is_justified)."""
     kept = after(log(n, i, u)) & (value(n, i) == after(value(n, i)))
     return (justified(n, t, j) & committed(n, i) & log(n, i, u)) >> kept
 
@@ -944,7 +954,7 @@ def same_commitments(n: Node, k: Node, t: Term, i: Index, t2: Term, i2: Index, j
 
 @raft.corollary(using=("every_commitment_is_justified", "same_commitments"), source=RAFT)
 def state_machine_safety(n: Node, k: Node, j: Index, u: Term, u2: Term) -> Formula:
-    """No two members commit different entries at an index."""
+    """No two members have different committed entries at an index."""
     both = committed(n, j) & committed(k, j) & log(n, j, u) & log(k, j, u2)
     return both >> ((u == u2) & (value(n, j) == value(k, j)))
 
@@ -1143,7 +1153,7 @@ raft.mutant(
         two_of_three,
     ),
 )
-raft.mutant(
+raft.never(
     "disjoint_quorums",
     "Quorums need not intersect: two candidates win the same term.",
     breaks="election_safety",
@@ -1157,7 +1167,7 @@ raft.mutant(
         ~pre_vote(),
     ),
 )
-raft.mutant(
+raft.never(
     "vote_for_shorter_log",
     "Candidates get votes whatever their log: a new leader overwrites a committed entry.",
     breaks="state_machine_safety",
@@ -1171,7 +1181,7 @@ raft.mutant(
         two_of_three,
     ),
 )
-raft.mutant(
+raft.never(
     "figure_8",
     "A leader commits entries of earlier terms by counting: they are overwritten (Raft, figure 8).",
     breaks="state_machine_safety",
@@ -1229,7 +1239,7 @@ raft.mutant(
         two_of_three,
     ),
 )
-raft.mutant(
+raft.never(
     "snapshot_beyond_commit",
     "A snapshot covers an entry that is not committed: a later leader does not have it.",
     breaks="leader_has_committed",
@@ -1248,6 +1258,124 @@ raft.mutant(
     "A pre-vote counts as a vote, which no member has stored.",
     breaks="vote_is_stored",
     actions=[grant_pre_vote_as_vote],
+)
+
+short = {**three, "term": 3}
+has_entry: Calls = [*elects(0, 1, 1), *proposes(0)]
+"""Member 0 is leader, and has an entry that no other member has."""
+has_committed: Calls = [*has_entry, *replicates(0, 1), *commits(0)]
+"""Member 0 has committed that entry with member 1."""
+raft.never(
+    "vote_is_not_stored",
+    "A member sends a vote that it has not stored.",
+    breaks="vote_is_stored",
+    forgets=["grant_vote.voted"],
+    script=Script(
+        elects(0, 1, 1)[:3],
+        short,
+        two_of_three,
+        ends=exists(Node, Term, Node, lambda n, t, c: vote_granted(n, t, c) & ~voted(n, t, c)),
+    ),
+)
+raft.never(
+    "second_vote",
+    "A member votes for two candidates of one term.",
+    breaks="one_vote_per_term",
+    forgets=["grant_vote.voted"],
+    script=Script((*elects(0, 1, 1)[:3], ("campaign", {"n": 2, "t2": 1}), ("grant_vote", {"n": 1, "c": 2})), short, two_of_three),
+)
+raft.never(
+    "candidate_hands_over",
+    "A candidate transfers a leadership that it has not won.",
+    breaks="leader_hands_over",
+    without=["send_timeout_now.is_leader"],
+    script=Script((("campaign", {"n": 0}), ("send_timeout_now", {"n": 0})), short, two_of_three),
+)
+raft.never(
+    "index_is_skipped",
+    "The first entry of a leader gets index 2.",
+    breaks="logs_have_no_gaps",
+    without=["propose.next_index"],
+    script=Script((*elects(0, 1, 1), ("propose", {"j": 2})), {**short, "index": 3}, two_of_three),
+)
+raft.never(
+    "leader_lacks_committed_entry",
+    "An entry is committed, and the member that lacks it is elected.",
+    breaks="leader_completeness",
+    without=["grant_vote.up_to_date"],
+    script=Script((*has_committed, *elects(2, 2, 1)), short, two_of_three),
+)
+raft.never(
+    "heartbeat_commits_missing_entry",
+    "A heartbeat makes a member commit an entry that it has not acknowledged.",
+    breaks="heartbeat_commit_is_acked",
+    without=["send_heartbeat.within_match"],
+    script=Script(
+        (*has_committed, "send_heartbeat", ("update_term", {"n": 2}), ("receive_heartbeat", {"n": 2})), short, two_of_three
+    ),
+)
+raft.never(
+    "snapshot_of_uncommitted_entry",
+    "A member installs a snapshot with an entry that only the leader has.",
+    breaks="snapshot_is_committed",
+    without=["send_snapshot.committed"],
+    script=Script((*has_entry, "send_snapshot", ("receive_new_snapshot", {"n": 1})), short, two_of_three),
+)
+raft.never(
+    "uncommitted_entry_is_compacted",
+    "A leader compacts an entry that it has not committed.",
+    breaks="compacted_is_committed",
+    without=["compact.committed"],
+    script=Script((*has_entry, ("compact", {"n": 0, "i": 1})), short, two_of_three),
+)
+raft.never(
+    "restart_below_snapshot",
+    "A member compacts an entry, and restarts with a commit index below it.",
+    breaks="compacted_is_committed",
+    without=["restart.not_below_snapshot"],
+    script=Script((*has_committed, ("compact", {"n": 0, "i": 1}), ("restart", {"n": 0, "i": 0})), short, two_of_three),
+)
+raft.never(
+    "campaign_without_pre_votes",
+    "With PreVote, a member starts a term although no member has responded.",
+    breaks="no_disruption",
+    without=["campaign_after_pre_vote.quorum_of_pre_votes"],
+    script=Script(("pre_campaign", "campaign_after_pre_vote"), short, majorities & pre_vote()),
+)
+raft.never(
+    "leader_replaces_own_entry",
+    "A leader writes another value at the index of its last entry.",
+    breaks="leader_append_only",
+    without=["propose.next_index"],
+    script=Script((*elects(0, 1, 1), ("propose", {"j": 1, "v": 0}), ("propose", {"j": 1, "v": 1})), short, two_of_three),
+)
+raft.never(
+    "committed_entry_is_replaced",
+    "A member replaces an entry that it has committed by that of the next leader.",
+    breaks="committed_never_overwritten",
+    without=["grant_vote.up_to_date"],
+    script=Script(
+        (*has_committed, *elects(2, 2, 1), *proposes(2), ("update_term", {"n": 0}), *replicates(2, 0, m=1)), short, two_of_three
+    ),
+)
+raft.never(
+    "append_after_another_entry",
+    "A member appends the leader's second entry after a first one of an earlier leader.",
+    breaks="log_matching",
+    without=["receive_new_append.previous_matches"],
+    script=Script(
+        (
+            *elects(2, 1, 1),
+            *proposes(2),
+            *elects(0, 2, 1),
+            *proposes(0),
+            *proposes(0),
+            ("update_term", {"n": 2}),
+            *replicates(0, 2),
+        ),
+        {**short, "index": 3},
+        two_of_three & forall(Append, lambda m: append_previous(m) != index_0),
+    ),
 )
 
 # ---- guards that are redundant for safety

@@ -25,7 +25,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubeproof.models import raft as consensus
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall, ite
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall, ite
 from kubeproof.models.logic.specification import Script
 from kubeproof.models.raft import Index, Node, Quorum, Term, raft
 
@@ -47,9 +47,25 @@ reads = Specification(
         {"node": 2, "quorum": 2, "read": 2, "term": 2, "index": 3, "number": 2},
         {"node": 3, "quorum": 2, "read": 2, "term": 3, "index": 3, "number": 2},
     ),
+    release=Release(
+        "etcd-io/raft",
+        unmet=(
+            (
+                "A lease holds only while no newer term has a leader. That of `ReadOnlyLeaseBased` lasts longer, so its reads"
+                " can be stale. etcd does not use it."
+            ),
+            (
+                "A single voter waits for the first commit of its term. In v3.7.0 it does not, and can serve a stale read "
+                "after a restart."
+            ),
+        ),
+    ),
 )
 
 THESIS = "Raft thesis, section 6.4"
+ONE_WINNER = "the guard `no_other_leader`, which is this very property: it is proven from votes as raft.election_safety"
+LOGS = "a leader's own entries come after all that earlier leaders commit (raft.leader_completeness)"
+LEASE = "no newer term has a leader during a lease (lease_reads.no_newer_leader_during_lease)"
 After = Callable[[Any], Any]
 
 # ---- rigid symbols
@@ -311,7 +327,7 @@ def leader_started_term(n: Node, t: Term) -> Formula:
     return leader(n, t) >> (started(t) & reached(n, t))
 
 
-@reads.invariant(source=consensus.RAFT)
+@reads.invariant(source=consensus.RAFT, assumes=(ONE_WINNER,))
 def election_safety(n: Node, k: Node, t: Term) -> Formula:
     """At most one leader is elected in a term."""
     return (leader(n, t) & leader(k, t)) >> (n == k)
@@ -427,7 +443,7 @@ def answered_was_asked(r: Read, i: Index) -> Formula:
     return answered(r, i) >> asked(r)
 
 
-@reads.invariant(source=THESIS)
+@reads.invariant(source=THESIS, assumes=(LOGS, LEASE))
 def answer_covers_writes(r: Read, i: Index, u: Term, j: Index) -> Formula:
     """The index that a leader returns covers all entries that were committed when the read was requested."""
     return (answered(r, i) & due(r, u, j)) >> (j <= i)
@@ -436,7 +452,7 @@ def answer_covers_writes(r: Read, i: Index, u: Term, j: Index) -> Formula:
 # ---- promised properties
 
 
-@reads.invariant(source=THESIS)
+@reads.invariant(source=THESIS, assumes=(LOGS, LEASE))
 def linearizable_reads(r: Read, i: Index, u: Term, j: Index) -> Formula:
     """A read observes every write that was committed when it was requested."""
     return (served(r, i) & due(r, u, j)) >> (j <= i)
@@ -614,7 +630,7 @@ def confirm_read_with_answers_of_another_term(
 deposed_unknowingly: Calls = [*first_is_committed, *elects(1, 1, 2), *commits_entry(1, 2)]
 """Member 1 leads the next term, and has committed entry 2; the deposed leader 0 does not know it."""
 
-reads.mutant(
+reads.never(
     "etcd_7331",
     "A new leader serves a read before it has committed an entry of its own, from an old commit index.",
     breaks="linearizable_reads",
@@ -639,7 +655,7 @@ reads.mutant(
         two_of_three,
     ),
 )
-reads.mutant(
+reads.never(
     "no_quorum_of_answers",
     "A leader serves a read without a quorum, although one of its followers is the leader by now.",
     breaks="linearizable_reads",
@@ -661,7 +677,7 @@ reads.mutant(
         two_of_three,
     ),
 )
-reads.mutant(
+reads.never(
     "lease_beside_newer_leader",
     "A leader serves a read by its lease, which has outlived its leadership.",
     breaks="linearizable_reads",
@@ -685,7 +701,7 @@ reads.mutant(
     breaks="linearizable_reads",
     without=["serve_read.applied_enough"],
 )
-reads.mutant(
+reads.never(
     "single_voter_reads_at_once",
     "A single voter has restarted with a lower commit index, and serves a read before it has committed an entry of its new term.",
     breaks="linearizable_reads",
@@ -712,6 +728,27 @@ reads.mutant(
         three,
         two_of_three,
     ),
+)
+reads.never(
+    "second_leader_of_a_term",
+    "Two members are elected in one term.",
+    breaks="election_safety",
+    without=["become_leader.no_other_leader"],
+    script=Script((*elects(0, 0, 1), ("become_leader", {"n": 1, "t": 0})), three, two_of_three),
+)
+reads.never(
+    "deposed_leader_responds",
+    "A deposed leader returns its commit index for a read that was requested after its successor had committed more.",
+    breaks="answer_covers_writes",
+    without=["confirm_read.quorum_of_answers"],
+    script=Script((*deposed_unknowingly, *asks(0), *receives(0, 0), "confirm_read"), three, two_of_three),
+)
+reads.never(
+    "read_of_uncommitted_entry",
+    "A read observes an entry that is not committed, so the next read need not observe it.",
+    breaks="later_reads_see_no_less",
+    without=["serve_read.applied"],
+    script=Script((*first_is_committed, *asks(0), "read_by_lease", ("serve_read", {"j": 2}), *asks(1)), three, two_of_three),
 )
 
 # ---- guards that are redundant for safety

@@ -7,7 +7,7 @@ claim name the volume. Two volumes may name one claim for a while, and the one t
 
 from __future__ import annotations
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -28,6 +28,15 @@ volume_binding = Specification(
     "A volume is bound to one claim that it satisfies, and keeps the data until that is deleted.",
     (Volume, Claim, Binder),
     universes=({"volume": 1, "claim": 2, "binder": 2}, {"volume": 2, "claim": 2, "binder": 2}),
+    release=Release(
+        "Kubernetes",
+        unmet=(
+            (
+                "Only binders write the `claimRef` of a volume here. An administrator can clear it to use the volume again, "
+                "or set it without the checks of a binder."
+            ),
+        ),
+    ),
 )
 
 satisfies = volume_binding.relation("satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels")
@@ -107,7 +116,7 @@ def one_reservation(v: Volume, c: Claim, d: Claim) -> Formula:
 
 @volume_binding.invariant
 def reservations_are_right(v: Volume, c: Claim) -> Formula:
-    return (bound(c, v) >> reserved(v, c)) & (reserved(v, c) >> (satisfies(v, c) & (released(v) >> gone(c))))
+    return (bound(c, v) >> reserved(v, c)) & (reserved(v, c) >> satisfies(v, c))
 
 
 @volume_binding.invariant
@@ -129,8 +138,8 @@ def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
 
 @volume_binding.invariant(source="Persistent Volumes, reclaiming")
 def data_is_retained(c: Claim, v: Volume) -> Formula:
-    """A volume is released only when its claim is deleted."""
-    return (bound(c, v) & released(v)) >> gone(c)
+    """A volume is released only when its claim is deleted, also before their binding is completed."""
+    return ((reserved(v, c) | bound(c, v)) & released(v)) >> gone(c)
 
 
 @volume_binding.picture(Volume)
@@ -155,24 +164,48 @@ volume_binding.sometimes(
     Script(("observe", "reserve", "observe", "reserve", "complete", "unreserve"), {**one, "volume": 2}),
     exists(Claim, Volume, bound),
 )
-volume_binding.mutant(
+volume_binding.never(
     "stale_cache_wins",
     "The scheduler and the controller find the same volume free, and both writes succeed.",
     breaks="bindings_are_exclusive",
     without=["reserve.compare_and_swap"],
     script=Script((("observe", {"b": 0}), ("observe", {"b": 1}), *binding(0, 0), *binding(1, 1)), one),
 )
-volume_binding.mutant(
+volume_binding.never(
     "named_volume_is_taken",
     "A claim names a volume that is bound, and gets it.",
     breaks="bindings_are_exclusive",
     without=["reserve.is_free"],
     script=Script(("observe", *binding(0, 0), "observe", *binding(0, 1)), one),
 )
-volume_binding.mutant(
+volume_binding.never(
     "unobserved_claim_is_gone",
     "The controller takes a claim that its cache lacks for deleted.",
     breaks="data_is_retained",
     without=["release.claim_is_gone"],
     script=Script(("observe", *binding(0, 0), "release"), one),
+)
+volume_binding.never(
+    "released_before_bound",
+    "A volume is reserved for a claim that exists, and is released before the binding is completed.",
+    breaks="data_is_retained",
+    without=["release.claim_is_gone"],
+    script=Script(("observe", "reserve", "release"), one),
+)
+volume_binding.never(
+    "claim_gets_two_volumes",
+    "A claim is bound to one volume, and then to another.",
+    breaks="bindings_are_exclusive",
+    without=["complete.is_unbound"],
+    script=Script(
+        ("observe", "reserve", ("complete", {"v": 0}), "observe", "reserve", ("complete", {"v": 1})),
+        {**one, "volume": 2, "claim": 1},
+    ),
+)
+volume_binding.never(
+    "volume_is_too_small",
+    "A claim is bound to a volume that does not satisfy it.",
+    breaks="claims_are_satisfied",
+    without=["reserve.satisfies"],
+    script=Script(("observe", *binding(0, 0)), one, ~exists(Volume, Claim, satisfies)),
 )

@@ -21,7 +21,21 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.models.logic import ANY, TRUE, Action, Element, Formula, Relation, Specification, View, exists, forall, iff, ite
+from kubeproof.models.logic import (
+    ANY,
+    TRUE,
+    Action,
+    Element,
+    Formula,
+    Relation,
+    Release,
+    Specification,
+    View,
+    exists,
+    forall,
+    iff,
+    ite,
+)
 from kubeproof.models.logic.specification import Script
 from kubeproof.models.mvcc import GUARANTEES, Key, Revision, next_to
 
@@ -45,6 +59,19 @@ watch = Specification(
     universes=(
         {"member": 1, "watcher": 1, "key": 1, "revision": 3, "place": 2},
         {"member": 2, "watcher": 1, "key": 2, "revision": 4, "place": 4},
+    ),
+    release=Release(
+        "etcd",
+        unmet=(
+            (
+                "A revision changes each key at most once. etcd 3.4 to 3.7 accept some transactions that change a key twice "
+                "(etcd#22445)."
+            ),
+            (
+                "A compaction keeps a deletion at its own revision. Releases without the fix of etcd#18089, such as 3.4.16, "
+                "remove it, and a watch misses it."
+            ),
+        ),
     ),
 )
 
@@ -476,11 +503,11 @@ def received_before_next(w: Watcher, i: Place, r: Revision, k: Key) -> Formula:
 # ---- promised properties
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
-def ordered(w: Watcher, i: Place, j: Place, r: Revision, k: Key, s: Revision, x: Key) -> Formula:
+@watch.step(source=GUARANTEES, assumes=(HISTORY, FIFO))
+def ordered(w: Watcher, i: Place, r: Revision, k: Key, s: Revision, x: Key, after: After) -> Formula:
     """Events arrive in the order of their revisions, over all streams of a watch."""
-    later = received(w, i) & carries(w, i, r, k) & received(w, j) & carries(w, j, s, x) & (i < j)
-    return later >> (r < s)
+    arrives = ~received(w, i) & after(received(w, i)) & carries(w, i, s, x)
+    return (got(w, r, k) & arrives) >> (r < s)
 
 
 @watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
@@ -745,7 +772,7 @@ watch.mutant(
     actions=[send_progress_at_once],
     script=Script(("watch_create", *applies(1), "send_progress_at_once"), one, starts_at(1)),
 )
-watch.mutant(
+watch.never(
     "progress_while_behind",
     "A watcher that is behind is notified of the current revision.",
     breaks="bookmarkable",
@@ -792,7 +819,7 @@ watch.mutant(
     actions=[send_operation],
     script=Script(("watch_create", "send_operation", *applies(1), "receive_events", "receive_events"), one, starts_at(1)),
 )
-watch.mutant(
+watch.never(
     "etcd_17529",
     "A watcher that has starved continues from the compact revision, as if no event were missing.",
     breaks="reliable",
@@ -810,7 +837,7 @@ watch.mutant(
         starts_at(1),
     ),
 )
-watch.mutant(
+watch.never(
     "etcd_18089",
     "A compaction removes the tombstone at its own revision: a watcher from there misses the deletion.",
     breaks="reliable",
@@ -843,6 +870,86 @@ watch.mutant(
     "A response is split within a revision.",
     breaks="atomic",
     actions=[sync_part_of_revision],
+)
+watch.never(
+    "response_overtakes",
+    "A client receives the second revision, and then the first.",
+    breaks="ordered",
+    without=["receive_events.in_order"],
+    script=Script(
+        ("watch_create", *applies(1, 2), ("receive_events", {"r": 2}), ("receive_events", {"r": 1})), one, starts_at(1)
+    ),
+)
+watch.never(
+    "event_after_resumption",
+    "A client receives an event, resumes on another stream, and receives it again.",
+    breaks="unique",
+    forgets=["receive_events.next_revision"],
+    script=Script(
+        ("watch_create", *applies(1), "receive_events", "stream_ends", "watch_create", "sync", "receive_events"),
+        one,
+        starts_at(1),
+    ),
+)
+watch.never(
+    "resumes_after_a_lost_event",
+    "A client receives the second revision, and the first is lost with its stream.",
+    breaks="resumable",
+    without=["receive_events.in_order"],
+    script=Script(("watch_create", *applies(1, 2), ("receive_events", {"r": 2}), "stream_ends"), one, starts_at(1)),
+)
+watch.never(
+    "half_a_revision",
+    "A revision changes two keys. One of its records is compacted, and the response has only the other.",
+    breaks="atomic",
+    without=["compact_remove.before_compact_revision"],
+    script=Script(
+        (*applies(1), "compact", ("compact_remove", {"r": 1}), "watch_create", "sync"), {**one, "key": 2}, starts_at(1)
+    ),
+)
+watch.never(
+    "event_before_the_start",
+    "A watch from the second revision receives the first.",
+    breaks="from_start_revision",
+    forgets=["watch_create.min_revision"],
+    script=Script(("watch_create", *applies(1), "receive_events"), one, starts_at(2)),
+)
+watch.never(
+    "event_of_the_future",
+    "A member that has applied one revision sends the events of two.",
+    breaks="only_what_has_happened",
+    without=["sync.not_future"],
+    script=Script((*applies(1), "watch_create", ("sync", {"r": 2})), one, starts_at(1)),
+)
+watch.never(
+    "canceled_without_compaction",
+    "A watch is canceled, although nothing was compacted.",
+    breaks="canceled_only_if_compacted",
+    without=["cancel_compacted.compacted"],
+    script=Script((*applies(1), "watch_create", "cancel_compacted"), one, starts_at(1)),
+)
+
+
+def drop_filters() -> Callable[..., None]:
+    """Return an action that replaces `sync`, and so has its name."""
+
+    def sync(do: Action, w: Watcher, r: Revision, n: Revision, i: Place) -> None:
+        """A watcher that is behind gets all events of a revision, whatever its range and its filters."""
+        from_history(do, w)
+        do.require((r == here(w)) & next_to(r, n), "behind_revision")
+        send(do, lambda x: x == w, i)
+        do.add(on_stream, w, i)
+        do.set(carries, lambda x, j, s, k: carries(x, j, s, k) | ((x == w) & (j == i) & (s == r) & event(r, k)))
+
+    return sync
+
+
+watch.never(
+    "filters_are_ignored",
+    "A client whose filters pass nothing receives an event.",
+    breaks="only_what_is_wanted",
+    actions=[drop_filters()],
+    script=Script((*applies(1), "watch_create", "sync", "receive_events"), one, ~exists(Watcher, Revision, Key, passes)),
 )
 
 # ---- guards that are redundant for safety

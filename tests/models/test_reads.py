@@ -15,7 +15,7 @@ from kubeproof.models.logic import Formula, Specification, forall
 from kubeproof.models.logic.formulas import Or, Variable
 from kubeproof.models.logic.obligations import Obligation, axiom_names, names_for
 from kubeproof.models.logic.prover import Prover, Task
-from kubeproof.models.logic.satisfiable import empty_parts, run
+from kubeproof.models.logic.satisfiable import empty_parts, run, violation
 from kubeproof.models.logic.teeth import WITHOUT, Breaker, changes, expected_to_hold
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.translation import Translator
@@ -77,7 +77,7 @@ def changed_by_guards_or_axioms(spec: Specification, name: str) -> bool:
 def test_the_right_protocol_has_no_such_run(spec: Specification, name: str) -> None:
     mutant = spec.mutants[name]
     assert mutant.script is not None
-    assert run(spec, mutant.script, ~spec.properties[mutant.breaks].formula(), LIMIT_S) is None
+    assert violation(spec, mutant.script, spec.properties[mutant.breaks], LIMIT_S) is None
 
 
 def test_what_the_lease_promises_is_what_reads_by_lease_ask_for() -> None:

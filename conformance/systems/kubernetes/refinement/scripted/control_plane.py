@@ -113,7 +113,7 @@ class ControlPlane(Abstraction):
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for role in sorted({MANAGER, SCHEDULER} - self._leaders.keys()):
-            yield from self._begin("start", (role, 0))
+            yield from self._take_over((role, 0))
         for write in writes:
             yield from self._of_pod(write, step) if write.kind == "pods" else self._of_replica_set(write)
         if step.name == CAUGHT_UP:
@@ -122,14 +122,14 @@ class ControlPlane(Abstraction):
         elif step.name == CRASH:
             role, crashes = self._leaders[step.process]
             yield "stop", {"w": (role, crashes)}
-            yield from self._begin("take_over", (role, crashes + 1))
+            yield from self._take_over((role, crashes + 1))
         elif step.name == ERROR and isinstance(step.cause, Request) and step.cause.method == "POST" and step.process == MANAGER:
             pod = f"rejected {len(self._shares)}"
             yield from (self._create(pod), ("reject", {"w": self._leaders[MANAGER], "v": (BIRTH, pod)}))
 
-    def _begin(self, action: str, process: Process) -> Iterator[Proposal]:
+    def _take_over(self, process: Process) -> Iterator[Proposal]:
         self._leaders[process[0]], self._sees[process], self._awaits[process] = process, {*self._written}, {*self._written}
-        yield from ((action, {"w": process}), ("relist", {"w": process, "a": SERVER}))
+        yield from (("take_over", {"w": process}), ("relist", {"w": process, "a": SERVER}))
 
     def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
         self._replicas = size(write.new)

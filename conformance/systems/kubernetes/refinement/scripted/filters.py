@@ -73,6 +73,7 @@ class Filters(Abstraction):
             spec.tainted: [(n, repr(taint)) for n, node in nodes for taint in placement.strict_taints(node)],
             spec.tolerates: [(p, t) for (p, pod), (t, taint) in product(pods, self._taints().items()) if tolerations(pod, taint)],
             spec.same_port: [(p, q) for p, q, one, two in pairs if placement.shared_ports(one, two)],
+            spec.same_machine: [(n, m) for (n, one), (m, two) in product(nodes, nodes) if name(one) == name(two)],
             spec.repels: [(p, q, key) for p, q, one, two in pairs for key in placement.repelling_keys(one, two, self._objects)],
             spec.near: [
                 (n, m, key)
