@@ -14,6 +14,7 @@ from click.core import ParameterSource
 from kubeproof.conformance.cli.options import cluster_option, engine_options, parse_pattern
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import progress
+from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
@@ -71,11 +72,28 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
 @click.argument("command", nargs=-1, metavar="-- COMMAND...")
 @click.option("--service-account", metavar="NAMESPACE/NAME", help="Run the operator under the RBAC rules of this account.")
 @click.option(
+    "--stub",
+    "stubs",
+    multiple=True,
+    metavar="[NAME:]PORT=STUB",
+    help="Lead connections to this port of pods, or of the pods, Services or host NAME, to a command or HOST:PORT. Repeatable.",
+)
+@click.option(
+    "--network", type=click.Choice(["loopback", "host"]), help="With host, the operator shares this machine's network and ports."
+)
+@click.option(
     "--accept", "groups", multiple=True, metavar="GROUP", help="Record in the plan that this effect is intended. Repeatable."
 )
 @campaign_options
 def operator(
-    plan: str, command: tuple[str, ...], service_account: str | None, groups: tuple[str, ...], options: Options, report: Report
+    plan: str,
+    command: tuple[str, ...],
+    service_account: str | None,
+    stubs: tuple[str, ...],
+    network: str | None,
+    groups: tuple[str, ...],
+    options: Options,
+    report: Report,
 ) -> int:
     """Test an unmodified operator with each crash, stale cache and change of leader.
 
@@ -85,7 +103,8 @@ def operator(
 
     \b
     Examples:
-      kubeproof operator plan.yaml -- ./bin/manager --leader-elect --health-probe-bind-address=0
+      kubeproof operator plan.yaml -- ./bin/manager --leader-elect
+      kubeproof operator plan.yaml --stub 6379=redis-server -- ./bin/manager
       kubeproof operator plan.yaml --faults 2 --time-limit 600 -- kopf run --all-namespaces handlers.py
       kubeproof operator plan.yaml --accept same_state-1a2b3c
     """
@@ -104,7 +123,9 @@ def operator(
         if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
             options = options._replace(patience_s=configured.patience)
         command, service_account = (*words_of(configured.command),), service_account or configured.service_account
-    job = _job(plan, command, options._replace(service_account=service_account))
+        stubs = stubs or (*configured.stubs,)
+        network = network or configured.network
+    job = _job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
     return report.judge(job.kind, [plan], job.judge, job.lines)
 
 
@@ -112,7 +133,7 @@ def configured_job(configured: Configured, out: Path | None, cluster: Cluster | 
     """The job of `kubeproof verify` for an entry of `operators`."""
     folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
     options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
-    return _job(configured.plan, configured.command, options)
+    return _job(configured.plan, configured.command, options, configured.network, configured.stubs)
 
 
 def _configured(plan: str) -> Configured:
@@ -127,11 +148,12 @@ def _configured(plan: str) -> Configured:
     return found[0]
 
 
-def _job(plan: str, command: str | Sequence[str], options: Options) -> Job:
+def _job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
     def judge(file: str, limits: Limits) -> Result:
         from kubeproof.conformance.operators.result import check_operator
 
+        surroundings = Surroundings.parse(network, stubs)
         with progress() as show:
-            return check_operator(file, words_of(command), options._replace(progress=show), limits)
+            return check_operator(file, words_of(command), options._replace(progress=show, surroundings=surroundings), limits)
 
     return Job("operator", plan, judge, operator_lines)

@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 
 from kubeproof.conformance.library.outcomes import Tested, outcome
+from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
@@ -19,6 +20,8 @@ def operator(
     *,
     faults: int = 1,
     service_account: str | None = None,
+    network: str = "loopback",
+    stubs: Sequence[str] = (),
     patience_s: float = PATIENCE_S,
     only: str | None = None,
     replay: str | None = None,
@@ -40,4 +43,5 @@ def operator(
     except re.error as error:
         raise InvalidInput("only", None, f"expected a regular expression: {error}") from None
     options = Options(faults, service_account, patience_s, pattern, replay, None if out is None else os.fspath(out), jobs)
+    options = options._replace(surroundings=Surroundings.parse(network, stubs))
     return outcome(Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), operator_lines)

@@ -26,7 +26,7 @@ class OperatorCampaign(Campaign):
     """Runs the tests of an operator."""
 
     def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
-        operator = plan.operator(command, options.service_account)
+        operator = plan.operator(command, options.service_account)._replace(surroundings=options.surroundings)
         super().__init__(plan, Tester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs), options, limits)
         self._controlled: set[tuple[int | None, bool]] = set()
 
@@ -36,7 +36,7 @@ class OperatorCampaign(Campaign):
         words = ["kubeproof", "operator", f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
         words += ["--service-account", options.service_account] if options.service_account else []
         words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
-        return [*words, "--", *self.operator.command]
+        return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
 
     def list_doubts(self) -> list[Finding]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""

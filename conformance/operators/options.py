@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.operators.harness.surroundings import Network, Surroundings
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
 
@@ -24,6 +25,8 @@ class Configured(msgspec.Struct, forbid_unknown_fields=True):
     service_account: str | None = None
     faults: int = 1
     patience: float = PATIENCE_S
+    network: Network = "loopback"
+    stubs: list[str] = []
 
 
 def words_of(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
@@ -47,6 +50,7 @@ class Options(NamedTuple):
     cluster: Executor | None = None
     resume: bool = False
     progress: Callable[[str], None] | None = None
+    surroundings: Surroundings = Surroundings()
 
     @property
     def has_pairs(self) -> bool:

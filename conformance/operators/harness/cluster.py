@@ -120,6 +120,8 @@ class Cluster:
         self.step = 0
         self.wall = WallClock()
         self.writes: list[RecordedWrite] = []
+        self.on_write: Callable[[Key], None] = lambda _: None
+        """It is told of each recorded write, before any client can observe it."""
         self.locks: dict[Key, Object] = {}
         self.versions: list[int] = []
         """The revision of the store after each write."""
@@ -295,6 +297,7 @@ class Cluster:
             self._rollout_at = self.wall.read()
         self.writes.append(write)
         self.versions.append(change.revision)
+        self.on_write(key)
 
 
 def _is_unscheduled(value: Object) -> bool:

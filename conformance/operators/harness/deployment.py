@@ -11,14 +11,17 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
-from kubeproof.conformance.operators.harness.environment import launch
+from kubeproof.conformance.operators.harness.environment import LOOPBACK, launch, name_host
 from kubeproof.conformance.operators.harness.in_process import REFERENCE, InProcess
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.lock_step import LockStep
 from kubeproof.conformance.operators.harness.log import Log
+from kubeproof.conformance.operators.harness.network import Network
+from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime
 from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
 from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
 from kubeproof.conformance.operators.harness.service import Service
+from kubeproof.conformance.operators.harness.stubs import Stubs
 from kubeproof.conformance.operators.harness.webhooks import OperatorWebhooks
 from kubeproof.conformance.record.interruption import uninterrupted
 from kubeproof.conformance.serve.credentials import Certificate
@@ -32,13 +35,14 @@ ELECTION_S = 45
 
 
 class Site(NamedTuple):
-    """What the replicas of a test are started with. `folder` is the test's own."""
+    """What the replicas of a test are started with. `folder` is the test's own. Without a `runtime` they get no pods."""
 
     operator: Operator
     guard: Guard
     folder: Path
     identity: Certificate
     tls: ssl.SSLContext
+    runtime: Runtime | None
 
 
 class Deployment:
@@ -53,16 +57,24 @@ class Deployment:
         self.processor_s = 0.0
         """That of the replicas that have ended."""
         self._is_starting = False
+        self._network = self._make_network()
 
     async def start(self) -> Replica:
         """Start a replica that takes over at once. Raises InvalidInput if the command cannot run."""
         site, number, token = self._site, len(self._replicas) + 1, token_urlsafe(32)
         self._cluster.release_locks(self._service.locks)
         streams = PodStreams(StandIn(site.operator.images), self._cluster.read)
-        endpoint = Endpoint(token, streams, partial(self._arrived, number), self._log.warn)
+        folder = site.folder / str(number)
+        host = Pod(site.runtime) if site.runtime else Host()
+        if self._network and isinstance(host, Pod):
+            self._network.attach(host, name_host(number))
+        listener = host.listen(LOOPBACK, 0)
+        endpoint = Endpoint(listener, token, streams, partial(self._arrived, number), self._log.warn)
+        if self._network:
+            self._network.name_api_server(host, listener.getsockname()[1])
         try:
             await endpoint.open(site.tls)
-            started = launch(site.operator, number, site.folder / str(number), endpoint.url, site.identity, token)
+            started = launch(site.operator, number, folder, host, endpoint.url, site.identity, token)
             on_line = partial(self._log.note, "log", replica=number)
             with uninterrupted():
                 process: ProcessTree | InProcess
@@ -70,17 +82,20 @@ class Deployment:
                     root_ca = site.identity.certificate.decode()
                     process = InProcess(started.command, f"replica-{number}", endpoint, root_ca, self._cluster.wall)
                 else:
-                    process = ProcessTree(started.command, started.environment, site.operator.directory, site.guard, on_line)
-                self._replicas.append(Replica(number, started, endpoint, process, observed=len(self._cluster.writes)))
+                    process = ProcessTree(started, site.operator.directory, host, site.guard, on_line)
+                stubs = self._network.stubs.processes if self._network else {}
+                replica = Replica(number, started, host, endpoint, process, observed=len(self._cluster.writes), stubs=stubs)
+                self._replicas.append(replica)
         except BaseException:
             endpoint.close()
+            host.close()
             raise
         actor = self._test.actor(number, self._log.title)
         is_restart = number > 1 and actor == self._test.actor(number - 1, self._log.title)
         self._log.note("process", f"{actor} {'restarts' if is_restart else 'starts'}", number)
         self._is_starting = True
         self._lock_step.disturb()
-        return self._replicas[-1]
+        return replica
 
     def kill(self, replica: Replica) -> None:
         """End a replica, unless it has ended."""
@@ -88,9 +103,23 @@ class Deployment:
             self.processor_s += replica.process.processor_s()
             with uninterrupted():
                 replica.kill()
+                if self._network:
+                    self._network.detach(replica.host)
+
+    def close(self) -> None:
+        """End all replicas and stubs."""
+        for replica in self._replicas:
+            self.kill(replica)
+        if self._network:
+            self._network.close()
 
     async def is_starting(self) -> bool:
-        """Whether the leader is not yet as far as its predecessors were after their start. Raises Ended if it has failed."""
+        """Whether the leader is not yet as far as its predecessors were after their start.
+
+        Raises Ended if it has failed, and InvalidInput if a stub has.
+        """
+        if self._network and self._network.failure:
+            raise self._network.failure
         leader = self._lock_step.leader
         if leader.is_killed or leader.is_paused:
             return False
@@ -102,6 +131,15 @@ class Deployment:
             if not self._is_starting:
                 self._lock_step.disturb()
         return self._is_starting
+
+    def _make_network(self) -> Network | None:
+        site, operator = self._site, self._site.operator
+        if not (site.runtime and operator.surroundings) or site.runtime.has_host_network:
+            return None
+        stubs = Stubs(site.runtime, site.guard, site.folder, operator.directory, self._log)
+        network = Network(operator, stubs, self._cluster.objects, site.folder)
+        self._cluster.on_write = network.follow
+        return network
 
     def _is_on_its_way(self, leader: Replica) -> bool:
         if CONNECTED in leader.milestones:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -12,10 +13,9 @@ from typing import Any
 
 from uvicorn.server import ServerState
 
-from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.http import Receive, Send
-from kubeproof.conformance.serve.https import configuration, listen, url_of
+from kubeproof.conformance.serve.https import configuration, url_of
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.protocol import Protocol
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
@@ -79,13 +79,20 @@ class Stream:
 class Endpoint:
     """A port on loopback with the application of `serve`. `on_call` is told of each request that arrives."""
 
-    def __init__(self, token: str, streams: PodStreams, on_call: Callable[[Call], None], warn: Callable[[str], None]) -> None:
+    def __init__(
+        self,
+        listener: socket.socket,
+        token: str,
+        streams: PodStreams,
+        on_call: Callable[[Call], None],
+        warn: Callable[[str], None],
+    ) -> None:
         self.calls: list[Call] = []
         self.streams: list[Stream] = []
         self.error: BaseException | None = None
         """What has gone wrong in a request, which uvicorn would only log."""
         self._on_call, self._application = on_call, Application(self, token, streams, warn)
-        self._listener, self._state = listen(LOOPBACK, 0), ServerState()
+        self._listener, self._state = listener, ServerState()
         self._server: asyncio.Server | None = None
         self._unanswered: set[Call] = set()
         self.url = url_of(self._listener)

@@ -1,4 +1,4 @@
-"""What a replica is started with: a kubeconfig of the test's cluster and of no other, a home of its own, free ports."""
+"""What a replica is started with: access to the test's cluster and to no other, a home of its own, free ports."""
 
 from __future__ import annotations
 
@@ -6,14 +6,17 @@ import os
 import re
 import shutil
 import site
-import socket
 from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import urlsplit
 
 from kubeproof.conformance.operators.harness.guard import MARKER
 from kubeproof.conformance.operators.harness.inputs import Operator
+from kubeproof.conformance.operators.harness.namespaces import SERVICE_ACCOUNT
+from kubeproof.conformance.operators.harness.pod import Host, Pod
+from kubeproof.conformance.operators.harness.surroundings import Stub
 from kubeproof.conformance.serve.credentials import NAME, Certificate, write_certificate, write_kubeconfig
 
 LOOPBACK = "127.0.0.1"
@@ -22,6 +25,7 @@ OTHER_CLUSTERS = re.compile(r"KUBECONFIG|KUBERNETES_.*|KUBE_(?!FEATURE_).*|K8S_A
 """The caller's variables with which client-go, fabric8, Terraform, Ansible or Helm would find another cluster."""
 IN_CLUSTER = re.compile(r"KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT.*)")
 """Those that not even a plan may set."""
+PROXY = re.compile(r"(HTTPS?|ALL)_PROXY", re.IGNORECASE)
 CERTIFICATES = Path("k8s-webhook-server", "serving-certs")
 """Where controller-runtime looks for the certificate of its webhooks, below the folder for temporary files."""
 GO_RUNTIME = {"GOMAXPROCS": "1", "GOGC": "400"}
@@ -33,17 +37,16 @@ class Launch(NamedTuple):
 
     command: list[str]
     environment: dict[str, str]
-    ports: frozenset[int]
-    webhook_port: int | None
+    ports: frozenset[int] = frozenset()
+    webhook_port: int | None = None
 
 
-def launch(operator: Operator, replica: int, folder: Path, url: str, identity: Certificate, token: str) -> Launch:
+def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str, identity: Certificate, token: str) -> Launch:
     """Write the files of a replica into a new folder, which is its home."""
     kubeconfig, certificates = folder / ".kube" / "config", folder / CERTIFICATES
     kubeconfig.parent.mkdir(parents=True)
     certificates.mkdir(parents=True)
-    namespace = (operator.service_account or "default").partition("/")[0]
-    write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token, namespace)
+    write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token, operator.namespace)
     write_certificate(identity, certificates)
     (certificates / "ca.crt").write_bytes(identity.certificate)
     values = {"kubeconfig": str(kubeconfig), "certificates": str(certificates), "replica": str(replica)}
@@ -54,21 +57,57 @@ def launch(operator: Operator, replica: int, folder: Path, url: str, identity: C
 
         def value(found: re.Match[str]) -> str:
             if found[1] not in values or found[1] == "port":
-                ports.append(reserved.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1])
+                ports.append(reserved.enter_context(host.listen(LOOPBACK, 0)).getsockname()[1])
                 values[found[1]] = str(ports[-1])
             return values[found[1]]
 
         command = [PLACEHOLDER.sub(value, each) for each in operator.command]
         planned = {name: PLACEHOLDER.sub(value, text) for name, text in operator.environment.items()}
-    command[0] = command[0] if os.sep in command[0] else shutil.which(command[0]) or command[0]
-    own = {"KUBECONFIG": str(kubeconfig), "HOME": str(folder), "TMPDIR": str(folder), MARKER: str(folder)}
+    own = {"KUBECONFIG": str(kubeconfig), **_make_home(folder)}
+    if isinstance(host, Pod):
+        host.mounts[SERVICE_ACCOUNT] = _write_service_account(folder / "serviceaccount", operator.namespace, identity, token)
+        port = str(urlsplit(url).port)
+        own |= {"KUBERNETES_SERVICE_HOST": LOOPBACK, "KUBERNETES_SERVICE_PORT": port, "KUBERNETES_SERVICE_PORT_HTTPS": port}
     allowed = {name: text for name, text in planned.items() if not IN_CLUSTER.fullmatch(name)}
-    environment = _inherited(os.environ) | {"HOSTNAME": f"operator-{replica}"} | allowed | own
-    return Launch(command, environment, frozenset(ports), int(values["webhook_port"]) if "webhook_port" in values else None)
+    environment = inherit(has_own_network=host.has_own_network) | {"HOSTNAME": name_host(replica)} | allowed | own
+    webhook_port = int(values["webhook_port"]) if "webhook_port" in values else None
+    return Launch(_find_program(command), environment, frozenset(ports), webhook_port)
 
 
-def _inherited(caller: Mapping[str, str]) -> dict[str, str]:
-    """The caller's variables. Toolchains keep their caches, although the home is another."""
+def launch_stub(stub: Stub, folder: Path, variables: Mapping[str, str]) -> Launch:
+    """Make a new folder, which is the home of a stub."""
+    folder.mkdir()
+    command = [each.replace("{port}", str(stub.port)) for each in stub.command]
+    return Launch(_find_program(command), {**inherit(has_own_network=True), **variables, **_make_home(folder)})
+
+
+def name_host(replica: int) -> str:
+    """Return the host name of a replica."""
+    return f"operator-{replica}"
+
+
+def _find_program(command: list[str]) -> list[str]:
+    program, *arguments = command
+    return [program if os.sep in program else shutil.which(program) or program, *arguments]
+
+
+def _make_home(folder: Path) -> dict[str, str]:
+    return dict.fromkeys(("HOME", "TMPDIR", MARKER), str(folder))
+
+
+def _write_service_account(folder: Path, namespace: str, identity: Certificate, token: str) -> Path:
+    folder.mkdir()
+    (folder / "token").write_bytes(token.encode())
+    (folder / "namespace").write_bytes(namespace.encode())
+    (folder / "ca.crt").write_bytes(identity.certificate)
+    return folder
+
+
+def inherit(*, has_own_network: bool) -> dict[str, str]:
+    """Return the caller's variables. Toolchains keep their caches, although the home is another."""
+    caller = dict(os.environ)
+    if has_own_network:  # No proxy can be reached from there, and none knows the stubs.
+        caller = {name: text for name, text in caller.items() if not PROXY.fullmatch(name)}
     home = Path(caller.get("HOME", "/"))
     defaults = {"XDG_CACHE_HOME": str(home / ".cache"), "GOPATH": str(home / "go"), "PYTHONUSERBASE": site.getuserbase()}
     direct = ",".join(filter(None, (caller.get("NO_PROXY") or caller.get("no_proxy"), LOOPBACK, "localhost")))

@@ -29,7 +29,7 @@ async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
     while True:
         events = await loop.blocked()
         progress = _progress(replicas)
-        if probe().are_asleep(_pids(replicas)) and not any([each.process.find_children() for each in replicas]):  # noqa: C419
+        if probe().are_asleep(_pids(replicas)) and not any([it.find_children() for each in replicas for it in each.processes]):  # noqa: C419
             if interval_s := probe().interval_s():
                 await asyncio.sleep(interval_s)
             if _progress(replicas) == progress and await loop.blocked() == events:
@@ -46,7 +46,7 @@ async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
 
 
 def _pids(replicas: Sequence[Replica]) -> list[int]:
-    return [pid for each in replicas for pid in sorted(each.process.pids)]
+    return [pid for each in replicas for process in each.processes for pid in sorted(process.pids)]
 
 
 def _progress(replicas: Sequence[Replica]) -> Hashable:

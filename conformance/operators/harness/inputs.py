@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
+from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.control_plane.names import SCHEDULER
@@ -75,6 +76,13 @@ class Operator(NamedTuple):
     controllers by their names in `--controllers`."""
     configuration: str = ""
     """A scheduler's configuration as JSON: the file that `{configuration}` names. It may contain `{kubeconfig}`."""
+    surroundings: Surroundings | None = None
+    """Those of the pod in which it runs if the system allows that. A component of the control plane has none."""
+
+    @property
+    def namespace(self) -> str:
+        """That of its service account."""
+        return (self.service_account or "default").partition("/")[0]
 
     @property
     def title(self) -> str:

@@ -88,12 +88,11 @@ class Play:
             except Ended as end:
                 self._ending = end.ending
             if not self._test.faults:
-                self._listeners = replicas[0].process.listeners()
+                self._listeners = replicas[0].find_shared_listeners()
         finally:
             if self._heartbeat:
                 self._heartbeat.cancel()
-            for replica in replicas:
-                self._deployment.kill(replica)
+            self._deployment.close()
             await self._loop.blocked()
             for replica in replicas:
                 replica.endpoint.abandon()
@@ -370,7 +369,7 @@ class Play:
 
     def _pause(self, replica: Replica) -> None:
         replica.pause()
-        if replica.fixed_ports(replica.process.listeners()):
+        if replica.fixed_ports(replica.find_shared_listeners()):
             self._log.note("process", "its successor needs its ports: only the write of the paused replica remains", replica)
             self._deployment.kill(replica)
 

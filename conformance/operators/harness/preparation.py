@@ -20,6 +20,7 @@ TOKEN_S = 365 * 24 * 3600
 ROUTES_S = 11
 """By then the route controller has marked the nodes, which it would otherwise do in every test."""
 WITH_WEBHOOKS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "CustomResourceDefinition")
+API_SERVER_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 
 
 class Prepared(NamedTuple):
@@ -39,7 +40,7 @@ def prepare(operator: Operator) -> Prepared:
 
 
 def _prepared(operator: Operator) -> Prepared:
-    identity = certificate(LOOPBACK, datetime.now(UTC))
+    identity = certificate(LOOPBACK, datetime.now(UTC), API_SERVER_NAMES)
     cluster = Cluster(operator, Snapshot(), identity.certificate.decode())
     warnings = list[str]()
     cluster.converge()

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -19,6 +19,8 @@ import psutil
 
 from kubeproof.conformance.operators.harness import guard
 from kubeproof.conformance.operators.harness.activity import newest_pid, processes_among
+from kubeproof.conformance.operators.harness.environment import Launch
+from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
@@ -61,32 +63,23 @@ class ProcessTree:
     """A command in a session of its own. `on_line` gets each line of its output. Raises InvalidInput if it cannot run."""
 
     def __init__(
-        self,
-        command: Sequence[str],
-        environment: Mapping[str, str],
-        directory: str | None,
-        guarded: Guard,
-        on_line: Callable[[str], None],
+        self, started: Launch, directory: str | None, host: Host, guarded: Guard, on_line: Callable[[str], None]
     ) -> None:
-        self._guard, self._marker, self._on_line = guarded, environment[guard.MARKER], on_line
+        self.host = host
+        self._guard, self._marker, self._on_line = guarded, started.environment[guard.MARKER], on_line
         self._others, self._newest_pids = set(psutil.pids()), deque[int](maxlen=4)
         self._partial, self._last = b"", deque[str](maxlen=200)
+        readable, writable = os.pipe()
         try:
-            self._process = subprocess.Popen(
-                command,
-                env=environment,
-                cwd=directory,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
-                start_new_session=True,
-            )
+            self._process = host.start(started.command, started.environment, directory, writable)
         except (OSError, ValueError) as error:
-            raise InvalidInput(command[0], None, f"cannot run the command: {getattr(error, 'strerror', error)}") from None
+            os.close(readable)
+            raise InvalidInput(started.command[0], None, f"cannot run the command: {getattr(error, 'strerror', error)}") from None
+        finally:
+            os.close(writable)
         self.pids = {self._process.pid}
         guarded.tell(self._process.pid)
-        assert self._process.stdout
-        self._output, self._loop = self._process.stdout, asyncio.get_running_loop()
+        self._output, self._loop = os.fdopen(readable, "rb", buffering=0), asyncio.get_running_loop()
         os.set_blocking(self._output.fileno(), False)
         self._loop.add_reader(self._output, self._read)
 
@@ -121,12 +114,7 @@ class ProcessTree:
 
     def listeners(self) -> set[tuple[str, int]]:
         """The addresses and TCP ports on which the processes listen."""
-        found = set()
-        for pid in self.pids:
-            with suppress(psutil.Error):
-                sockets = psutil.Process(pid).net_connections("tcp")
-                found |= {(each.laddr[0], each.laddr[1]) for each in sockets if each.status == psutil.CONN_LISTEN and each.laddr}
-        return found
+        return self.host.find_listeners(self.pids)
 
     def processor_s(self) -> float:
         """The processor time that they have used."""

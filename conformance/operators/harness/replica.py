@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.operators.harness.endpoint import Endpoint, Stream
 from kubeproof.conformance.operators.harness.environment import Launch
 from kubeproof.conformance.operators.harness.in_process import InProcess
+from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.operators.harness.process import ProcessTree
+from kubeproof.conformance.operators.harness.routes import Target
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.watch import Event
 
@@ -26,6 +28,7 @@ class Replica:
 
     number: int
     launch: Launch
+    host: Host
     endpoint: Endpoint
     process: ProcessTree | InProcess
     milestones: set[str] = field(default_factory=set)
@@ -39,9 +42,16 @@ class Replica:
     """The revision at which a resource is listed if the request allows any."""
     compacted: int = 0
     """Watches from an older revision end with 410."""
+    stubs: Mapping[Target, ProcessTree] = field(default_factory=dict)
+    """The running stubs of the test, for whose responses it may wait."""
     webhook_port: int | None = None
     is_paused: bool = False
     is_killed: bool = False
+
+    @property
+    def processes(self) -> list[ProcessTree | InProcess]:
+        """All that must sleep for it to be idle."""
+        return [self.process, *self.stubs.values()]
 
     def holds(self, stream: Stream) -> bool:
         """Whether a watch stands still."""
@@ -57,6 +67,10 @@ class Replica:
         """Deliver an event."""
         self.observe(event.object)
         stream.send(event)
+
+    def find_shared_listeners(self) -> set[tuple[str, int]]:
+        """Return the addresses and ports on which it listens in the network of this machine."""
+        return set() if self.host.has_own_network else self.process.listeners()
 
     def fixed_ports(self, listeners: Iterable[tuple[str, int]]) -> tuple[int, ...]:
         """The ports of its listeners that another replica would want, too."""
@@ -77,3 +91,4 @@ class Replica:
         self.is_killed = True
         self.process.kill()
         self.endpoint.close()
+        self.host.close()

@@ -16,11 +16,18 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.play import Play
+from kubeproof.conformance.operators.harness.pod import Runtime
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.operators.harness.record import Judge, Key, Record
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object
+
+WITHOUT_POD = (
+    "the operator runs without a pod, since this system gives no namespaces ({}): it has no service account files and no "
+    "in-cluster variables, shares this machine's ports, and dials the addresses of pods on this machine's network"
+)
 
 
 class Harness:
@@ -29,6 +36,8 @@ class Harness:
     def __init__(self, operator: Operator, prepared: Prepared | None = None) -> None:
         self._operator, self._prepared = operator, prepared or prepare(operator)
         self._identity = self._prepared.identity
+        self._warnings = self._prepared.warnings
+        self._runtime = self._start_runtime()
         self._guard = Guard()
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._tls.load_cert_chain(*write_certificate(self._identity, self._guard.folder))
@@ -53,16 +62,32 @@ class Harness:
             TemporaryDirectory(dir=self._guard.folder, ignore_cleanup_errors=True) as folder,
             asyncio.Runner(loop_factory=lambda: loop) as runner,
         ):
-            site = Site(operator, self._guard, Path(folder), self._identity, self._tls)
+            site = Site(operator, self._guard, Path(folder), self._identity, self._tls, self._runtime)
             play = Play(loop, site, cluster, prepared.token, test, judge)
             runner.run(play.run())
         record = play.record()
         processor_s = record.processor_s + time.process_time() - begun
-        return record._replace(warnings=(*prepared.warnings, *record.warnings), processor_s=processor_s)
+        return record._replace(warnings=(*self._warnings, *record.warnings), processor_s=processor_s)
 
     def close(self) -> None:
         """Remove the files of the harness."""
         self._guard.close()
+        if self._runtime:
+            self._runtime.close()
+
+    def _start_runtime(self) -> Runtime | None:
+        """Start what makes the operator's pods, or note what it lacks without them. Raises InvalidInput if stubs need them."""
+        if (surroundings := self._operator.surroundings) is None:
+            return None
+        try:
+            return Runtime(has_host_network=surroundings.network == "host")
+        except OSError as error:
+            if surroundings.stubs:
+                raise InvalidInput(
+                    "--stub", None, f"needs namespaces, which this system does not give ({error.strerror})"
+                ) from None
+            self._warnings += (WITHOUT_POD.format(error.strerror),)
+            return None
 
     def __enter__(self) -> Self:
         return self

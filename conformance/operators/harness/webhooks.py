@@ -8,6 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.environment import LOOPBACK
+from kubeproof.conformance.operators.harness.pod import connect
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.replica import SERVES_WEBHOOKS, Replica
 from kubeproof.conformance.serve.destinations import Destinations
@@ -72,7 +73,7 @@ class OperatorWebhooks(WebhookClient):
         is_own = port == replica.webhook_port or any(port == each for _, each in replica.process.listeners())
         if replica.is_killed or replica.is_paused or not is_own:
             raise ConnectionRefusedError
-        return await asyncio.open_connection(address, port, **tls)
+        return await asyncio.open_connection(sock=await connect(replica.host, (address, port)), **tls)
 
 
 def _services(value: Object) -> list[Key]:
