@@ -85,7 +85,7 @@ hazards:
 
   # The scheduler
   capacity_is_kept: &overcommitted
-    when: [former-leader, stale-restart]
-    effect: A scheduler that has not observed the binding of another one uses the same capacity again.
+    when: [former-leader, stale-restart, stale-error]
+    effect: A scheduler that has not observed the binding of another one, or one that timed out, uses the same capacity again.
     see: findings/former-leader.md
   conditional_binding: *overcommitted

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, get_args
 
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
@@ -36,9 +36,11 @@ class Hazard(NamedTuple):
     effect: str
     see: str | None = None
 
-    def is_expected(self, faults: Iterable[Fault]) -> bool:
+    def is_expected(self, faults: Sequence[Fault]) -> bool:
         """Whether these faults bring about one of its conditions."""
         met = {condition for fault in faults for condition in OF_FAULTS[fault.kind]}
-        if {"stale-cache", "error"} <= met:
+        # While a lost response is handled, no event is delivered. So with two of them, the first one's event is late.
+        lost = [fault for fault in faults if fault.kind == "lose-response"]
+        if {"stale-cache", "error"} <= met or len(lost) > 1:
             met.add("stale-error")
         return "always" in self.when or bool(self.when & met)

@@ -119,3 +119,5 @@ def test_a_hazard_may_need_both_a_stale_cache_and_an_error():
     assert hazard.is_expected([Fault("lag", 1), Fault("lose-response", 1)])
     assert not hazard.is_expected([Fault("lag", 1), Fault("hold", 1)])
     assert not hazard.is_expected([Fault("reject", 1)])
+    assert not hazard.is_expected([Fault("lose-response", 1), Fault("reject", 1)])
+    assert hazard.is_expected([Fault("lose-response", 1), Fault("lose-response", 1)])

@@ -13,6 +13,6 @@ invariants:
     eventually: objects("pods").exists(p, has(p.spec.nodeName))
 hazards:
   node_is_not_overcommitted:
-    when: [former-leader, stale-restart]
-    effect: A scheduler that has not observed the binding of another one uses the same capacity, and the kubelet rejects the pod.
+    when: [former-leader, stale-restart, stale-error]
+    effect: A scheduler that has not observed the binding of another one, or one that timed out, uses the same capacity again.
     see: findings/former-leader.md
