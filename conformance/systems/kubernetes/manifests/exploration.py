@@ -165,6 +165,7 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
         first.states + other.states,
         first.seconds + other.seconds,
         tuple(dict.fromkeys([*first.losses, *other.losses])),
+        first.is_blocked or other.is_blocked,
     )
 
 
@@ -289,7 +290,10 @@ class _Plan:
         counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
         states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
         losses = dict.fromkeys([*[loss for each in apart.values() for loss in each.losses], *filter(None, excuses)])
-        return Outcome(event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses))
+        is_blocked = "upgrade" in event and "drain_ends" in violated and len(apart) > 1
+        return Outcome(
+            event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses), is_blocked
+        )
 
     def _judged(
         self, apart: dict[Task, Examination], together: Examination | None

@@ -170,6 +170,8 @@ class Outcome:
     seconds: float = 0.0
     losses: tuple[Loss, ...] = ()
     """Unless the problem is strict, `properties` only say whether anything worse can happen."""
+    is_blocked: bool = False
+    """Whether one group blocks an upgrade that was explored without it for the others. They may then converge otherwise."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -53,6 +53,8 @@ PROPERTIES = {
     "spread_kept": "Once converged, each DoNotSchedule constraint is within its maxSkew, over live, uncordoned nodes.",
     "comes_to_rest": "From every state, the cluster can converge.",
 }
+AT_REST = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
+"""What a node that stays cordoned can break for a workload that does not block its drain."""
 SINGLE_REPLICA = "single_replica"
 """Stands for `available` where that was never promised. It becomes a note."""
 BITS = 20

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import 
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import restrict
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Note, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.properties import AT_REST
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
@@ -184,6 +185,12 @@ def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) ->
         if properties.get(loss.property) is Verdict.HOLDS:
             del properties[loss.property]
             not_judged[loss.property] = "it fails only by the losses in the notes, which --strict makes violations"
+    for name in AT_REST if outcome.is_blocked else ():
+        if properties.get(name) is Verdict.HOLDS:
+            del properties[name]
+            not_judged[name] = (
+                "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
+            )
     unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 

@@ -8,6 +8,7 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
+from kubeproof.conformance.systems.kubernetes.manifests.properties import AT_REST
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL, Reductions
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.systems.kubernetes.manifests import builders as b
@@ -39,11 +40,12 @@ def random_problem(random: Random) -> Problem:
     return Problem((*nodes, b.priority_class("high", 9), *workloads))
 
 
-def findings(problem: Problem, event: str, reductions: Reductions) -> object:
+def findings(problem: Problem, event: str, reductions: Reductions, omitted=()) -> object:
     """The verdicts and what fails, or None if the search is too large."""
     (outcome,) = explore(problem, [event], reductions=reductions, effort=100_000).outcomes
     failures = {(each.violation.property, each.violation.subject) for each in outcome.counterexamples}
-    return None if "unknown" in outcome.properties.values() else (outcome.properties, failures)
+    verdicts = {name: verdict for name, verdict in outcome.properties.items() if name not in omitted}
+    return None if "unknown" in verdicts.values() else (verdicts, {each for each in failures if each[0] not in omitted})
 
 
 def random_dependent_problem(random: Random) -> Problem:
@@ -88,7 +90,7 @@ def share_a_service(objects: list[Json]) -> list[Json]:
     return [*objects, b.namespaced("Service", "ring", selector={"ring": "member"})]
 
 
-@pytest.mark.parametrize("seed", sample(range(80), range(6)))
+@pytest.mark.parametrize("seed", sample(range(80), (*range(6), 20)))
 def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
     random, expected = Random(seed), None
     while expected is None:
@@ -97,7 +99,9 @@ def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
         problem = Problem((*nodes, b.priority_class("high", 9), *share_a_service(workloads)))
         event = random.choice(EVENTS[1:])
         expected = findings(problem, event, NONE)
-    assert findings(problem, event, ALL) == expected
+    [outcome] = explore(problem, [event], reductions=ALL, effort=100_000).outcomes
+    unchecked = [name for name in AT_REST if outcome.is_blocked and outcome.properties.get(name) == "holds"]
+    assert findings(problem, event, ALL, unchecked) == (findings(problem, event, NONE, unchecked) if unchecked else expected)
 
 
 @pytest.mark.parametrize(("zone", "verdict"), [("z0", "violated"), ("z1", "holds")])

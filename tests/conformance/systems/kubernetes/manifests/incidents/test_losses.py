@@ -62,3 +62,11 @@ def test_a_headless_service_of_single_replicas_is_a_note(address, verdict, tmp_p
     [result] = explored(tmp_path, [*peers, ring], "--event", "drain", "--no-suggestions")
     assert result["verdict"] == verdict
     assert result["properties"].get("available") != "holds"
+
+
+def test_an_upgrade_that_one_workload_blocks_leaves_the_placement_of_others_unchecked(tmp_path):
+    objects = [workload(replicas=1), budget(minAvailable=1), workload("other", 2)]
+    [result] = explored(tmp_path, objects, "--event", "upgrade", "--no-suggestions")
+    assert result["properties"]["drain_ends"] == "violated"
+    assert "pods_placed" not in result["properties"]
+    assert "the event drain" in result["not_judged"]["pods_placed"]
