@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.availability import Availability
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
-from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSet
+from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSetWrites
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
 from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
@@ -169,7 +169,7 @@ def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
 
 OF_DEPLOYMENTS = ("deployments", "replicasets", "pods")
 WORKLOADS = (
-    Oracle(ReplicaSet, ["replicaset-controller"], _select_replica_set, ("replicasets", "pods")),
+    Oracle(ReplicaSetWrites, ["replicaset-controller"], _select_replica_set, ("replicasets", "pods")),
     Oracle(Surge, ["deployment-controller"], _select_surge, OF_DEPLOYMENTS),
     Oracle(Availability, ["deployment-controller"], _select_availability, OF_DEPLOYMENTS),
     Oracle(RollingUpdate, ["deployment-controller"], _select_recreation, OF_DEPLOYMENTS),

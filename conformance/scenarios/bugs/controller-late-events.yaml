@@ -6,4 +6,4 @@ expected: violated
 property: no_more_pods
 distinct:
   - {size: {}, states: 15}
-bug: {refused_by: {replica_set: create.too_few_pods}}
+bug: {refused_by: {replica_set: expects}}

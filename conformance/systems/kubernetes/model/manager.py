@@ -90,6 +90,11 @@ class Manager(Program):
     def paths(self) -> tuple[str, ...]:
         return tuple(self.watched)
 
+    @property
+    def controller_names(self) -> list[str]:
+        """The names of its controllers."""
+        return [controller.name for controller in self._controllers(self.initial())]
+
     @cached_property
     def watched(self) -> dict[str, Resource]:
         """The paths that it watches, with their collections."""

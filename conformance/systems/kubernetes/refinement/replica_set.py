@@ -1,31 +1,41 @@
-"""The pods of a ReplicaSet, in the terms of models/replica_set.py.
+"""The pods of a ReplicaSet, and its controller's queue, cache and expectations, in the terms of models/replica_set.py.
 
-Each write of the controller is explained as that of a leader that has just begun, with everything that is stored at that moment.
-So a surplus pod is rejected, whatever the explored controller has seen, expected, or waited for.
+The API servers determine which pods exist. The controller's local state determines all else: its cache, its work queue, and the
+writes that it waits for. Its watches have every later write among their pending events, so that state implies the stored objects,
+too. Pods go by their names, which the explored clusters do not reuse. A step omits the pods that were deleted and
+have left the cache, since no guard counts them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import json
+from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import replace
+from functools import lru_cache
+from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import (
-    Object,
-    at,
-    owners,
-    uid,
-)
+from kubeproof.conformance.explore.system import Message, Transition
+from kubeproof.conformance.refinement.judge import Abstract, Call
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent
+from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
+from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_deleted, name, owners, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Elements, Explained, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, Served, of_store
 from kubeproof.models import replica_set as spec
+from kubeproof.models.logic import Structure
 
 CONTROLLER, AGENT = "controller", "replicaset-controller"
-REJECTED = "rejected"
-"""The pod of a creation that has failed, which has no UID."""
+NEW = "the new pod"
+"""The pod of a creation in flight. It has no name before the API server has generated one."""
+NO_REQUESTS: Tuples = {spec.creating: (), spec.deleting: ()}
+"""A request is served within the step that sends it."""
 
 
-class ReplicaSet(OfStore):
-    """The pods that the ReplicaSet controls."""
+class _StoredPods(OfStore):
+    """The active pods that the ReplicaSet controls, and its replicas."""
 
     specification, kinds = spec.replica_set, ("replicasets", "pods")
 
@@ -34,33 +44,13 @@ class ReplicaSet(OfStore):
         self._replicas = 0
         self._is_present: dict[str, bool] = {}
 
-    def leaves_out(self) -> list[str]:
-        if len(self.versions("replicasets")) != 1:
-            return ["clusters without exactly one ReplicaSet at the start"]
-        return ["pods that a ReplicaSet may adopt"] if self.versions("pods") else []
-
-    def fixed(self) -> Elements:
-        return {spec.Replica: range(len({*map(uid, self.versions("pods"))}) + 1)}
-
-    def rigid(self, elements: Elements) -> Tuples:
-        return assign(elements[spec.Assignment], elements[spec.Pod], elements[spec.Replica])
-
     def state(self) -> Tuples:
         return {
+            **NO_REQUESTS,
             spec.created: self._is_present,
             spec.removed: [pod for pod, is_present in self._is_present.items() if not is_present],
             spec.wanted: range(self._replicas),
-            **dict.fromkeys((spec.creating, spec.deleting, spec.leads), ()),
         }
-
-    def _present(self) -> tuple[str, ...]:
-        return tuple([pod for pod, is_present in self._is_present.items() if is_present])
-
-    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
-        sent = step.sent if isinstance(step, Served) else None
-        if not writes and sent and sent.agent.endswith(AGENT) and sent.method == "POST" and sent.url.endswith("/pods"):
-            yield from lead(("create", {"p": REJECTED, "m": (*self._present(), REJECTED)}), ("reject", {"p": REJECTED}))
-        yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         if write.kind == "replicasets":
@@ -68,22 +58,199 @@ class ReplicaSet(OfStore):
             yield from (("scale_up", {"x": replica}) for replica in range(old, self._replicas))
             yield from (("scale_down", {"x": replica}) for replica in range(self._replicas, old))
         elif _is_own(write.old) != _is_own(write.new):
-            self._is_present[uid(write.value)] = _is_own(write.new)
-            pod, counted = {"p": uid(write.value)}, {"m": self._present()}
+            pod = name(write.value)
+            self._is_present[pod] = _is_own(write.new)
             if _is_own(write.new):
-                yield from lead(("create", pod | counted), ("apply_creation", pod), ("observe", pod))
+                yield from self.explain_request("create", "apply_creation", pod)
             elif write.actor == AGENT:
-                yield from lead(("delete_surplus", pod | counted), ("apply_deletion", pod), ("observe_removal", pod))
+                yield from self.explain_request("delete_surplus", "apply_deletion", pod)
             else:
-                yield "evict", pod
+                yield "evict", {"p": pod}
+
+    def explain_request(self, decision: str, effect: str, pod: str) -> list[Proposal]:
+        """Return the actions of a write of the controller, which is the `effect` of a `decision`."""
+        raise NotImplementedError
 
 
-def assign(assignments: Sequence[tuple[str, ...]], pods: Sequence[str], replicas: Sequence[int]) -> Tuples:
-    """Return the functions of assignments, each of which gives the first replica to its first pod, and so on."""
+class ReplicaSetWrites(_StoredPods):
+    """For a controller of which only the writes are observable, such as a real one.
+
+    Each write is explained as that of a leader which has just listed the given objects. So only the counts in the guards bind the
+    controller. Its queue and its expectations do not.
+    """
+
+    def state(self) -> Tuples:
+        return {**super().state(), spec.leads: ()}
+
+    def explain_request(self, decision: str, effect: str, pod: str) -> list[Proposal]:
+        return lead((decision, {"p": pod}), (effect, {"p": pod}))
+
+
+class ReplicaSetController(_StoredPods):
+    """For an explored controller. It decides in the step that sends a request, and the API servers apply or reject that."""
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._in_flight: Tuples = {}
+        versions = [write.new for write in writes if write.kind == "replicasets"]
+        if any(map(is_deleted, versions)):
+            raise InvalidInput("--refines", None, "the specification replica_set does not cover the deletion of a ReplicaSet")
+
+    def lacks(self, programs: Sequence[Program]) -> list[str]:
+        return [] if sum(map(self.covers, programs)) == 1 else ["clusters without one process of the ReplicaSet controller alone"]
+
+    def covers(self, program: Program) -> bool:
+        return isinstance(program, Manager) and program.controller_names == [AGENT]
+
+    def leaves_out(self) -> list[str]:
+        if len({*map(uid, self.versions("replicasets"))}) != 1:
+            return ["clusters without exactly one ReplicaSet at the start"]
+        return ["pods that a ReplicaSet may adopt"] if self.versions("pods") else []
+
+    def fixed(self) -> Elements:
+        return {spec.Pod: [NEW], spec.Controller: [CONTROLLER]}
+
+    def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
+        self._in_flight = {}
+        proposals = [*super().follow(writes, step)]
+        yield from proposals
+        if not proposals and step.sent and (pod := _find_requested_pod(step.sent)):
+            self._in_flight = {spec.creating if pod == NEW else spec.deleting: [pod]}
+            yield "reject" if pod == NEW else "reject_deletion", {"p": pod}
+
+    def explain_request(self, decision: str, effect: str, pod: str) -> list[Proposal]:
+        self._in_flight = {spec.creating if decision == "create" else spec.deleting: [pod]}
+        return [(effect, {"p": pod})]
+
+    def beforehand(self) -> Tuples:
+        return self._in_flight
+
+    def explain_other(self, taken: Transition) -> Explained:
+        """A step of the controller."""
+        _, before, cause, (after, sends, *_) = taken
+        body = cause.body if isinstance(cause, Message) else None
+        if isinstance(body, Notification):
+            return STUTTER
+        if isinstance(body, Answered) and isinstance(before, Suspended):
+            before = before._replace(answers=(*before.answers, body))
+        old, new = _read_controller(before), _read_controller(after)
+        if new is None:
+            stop: list[Proposal] = [] if old is None else [("stop", {})]
+            return _explain({spec.leads: [CONTROLLER] if stop else []}, stop, {spec.leads: ()})
+        if old is None:
+            known = {**_describe_store(new, new.cached | new.upcoming), spec.leads: ()}
+            return _explain(known, [("start", {})], _describe_controller(new, new.cached))
+        requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
+        requested = [pod for each in requests if isinstance(each, Sent) and (pod := _find_requested_pod(each))]
+        return _explain_leader(old, new, requested)
+
+
+class _Controller(NamedTuple):
+    """The active pods and the replicas in a controller's cache and in the store, its own writes, and whether its key is queued.
+
+    `upcoming` are the pods that its watch has yet to add.
+    """
+
+    cached: Set[str]
+    upcoming: Set[str]
+    stored: Set[str]
+    cached_replicas: int
+    stored_replicas: int
+    written: Set[str]
+    is_queued: bool
+
+
+@lru_cache(1 << 12)
+def _read_controller(state: Any) -> _Controller | None:
+    """Return None if it does not run. During a sync the key counts as queued, and the responses add to its writes."""
+    managing: Managing = state.before if isinstance(state, Suspended) else state
+    if managing.workers is None:
+        return None
+    cache = {resource.plural: [json.loads(text) for _, text in objects] for resource, objects in managing.workers.view}
+    cached = {name(pod) for pod in cache.get("pods", ()) if _is_own(pod)}
+    cached_replicas = sum(each["spec"]["replicas"] for each in cache.get("replicasets", ()))
+    stored = {*cached}
+    added = set()
+    stored_replicas = cached_replicas
+    for event in (event for events in managing.pending for event in events):
+        value = json.loads(event.text)
+        if value.get("kind") == "ReplicaSet":
+            stored_replicas = value["spec"]["replicas"]
+        elif value.get("kind") == "Pod" and event.type != "DELETED" and _is_own(value):
+            stored.add(name(value))
+            added.add(name(value))
+        elif value.get("kind") == "Pod":
+            stored.discard(name(value))
+    (worker,) = managing.workers.workers
+    written = {each.key.name for _, writes in worker.written for each in writes}
+    if isinstance(state, Suspended):
+        responses = [each.answer.body for each in state.answers if isinstance(each.answer, Got)]
+        written |= {name(each) for each in responses if each.get("kind") == "Pod"}
+    is_queued = bool(worker.queue.due or worker.queue.waiting)
+    return _Controller(cached, added - cached, stored, cached_replicas, stored_replicas, written, is_queued)
+
+
+def _explain_leader(old: _Controller, new: _Controller, requested: Sequence[str]) -> Explained:
+    """Return a step of a running controller, which sends requests about some pods."""
+    pods = old.cached | old.upcoming | new.cached | new.upcoming
+    # A pod that is neither cached nor upcoming is history: its removal was delivered. It must not come back.
+    delivered = pods - old.upcoming
+    missed = old.upcoming - new.upcoming - new.cached
+    proposals: list[Proposal] = [
+        *[("observe", {"p": pod}) for pod in sorted(old.upcoming & new.cached)],
+        *[("observe_removal", {"p": pod}) for pod in sorted(old.cached - new.cached - new.upcoming)],
+        *[("expire", {"p": pod}) for pod in sorted(missed & old.written)],
+        *explain_cached_spec(old.cached_replicas, new.cached_replicas, new.stored_replicas),
+        *[("create" if pod == NEW else "delete_surplus", {"p": pod}) for pod in requested],
+    ]
+    if not proposals and old.is_queued != new.is_queued:
+        proposals.append(("enqueue" if new.is_queued else "done", {}))
+    before = {**_describe_store(new, pods), **_describe_controller(old, delivered)}
+    sent = new._replace(written=new.written | {*requested}, upcoming=new.upcoming | {NEW})
+    return _explain(before, proposals, _describe_controller(sent, (delivered | new.cached) - new.upcoming))
+
+
+def explain_cached_spec(old: int, new: int, stored: int) -> Iterator[Proposal]:
+    """Yield the actions by which the cached replicas change from `old` to `new`."""
+    for replica in range(min(old, new), max(old, new)):
+        is_current = (replica < new) == (replica < stored)
+        yield "observe_spec" if is_current else "observe_outdated_spec", {"x": replica}
+
+
+def _describe_store(controller: _Controller, pods: Set[str]) -> Tuples:
     return {
-        spec.replica: [(m, p, m.index(p) if p in m else 0) for m in assignments for p in pods],
-        spec.pod: [(m, x, (m[x:] or m or pods)[0]) for m in assignments for x in replicas],
+        **NO_REQUESTS,
+        spec.created: pods,
+        spec.removed: pods - controller.stored,
+        spec.wanted: range(controller.stored_replicas),
     }
+
+
+def _describe_controller(controller: _Controller, delivered: Set[str]) -> Tuples:
+    of_pods = {
+        spec.sees: delivered,
+        spec.sees_removed: delivered - controller.cached,
+        spec.expects: controller.written & controller.upcoming,
+        spec.expects_removal: controller.written & controller.cached,
+    }
+    return {
+        spec.leads: [CONTROLLER],
+        spec.queued: [()] if controller.is_queued else [],
+        spec.sees_wanted: range(controller.cached_replicas),
+        **{relation: [(CONTROLLER, pod) for pod in pods] for relation, pods in of_pods.items()},
+    }
+
+
+def _explain(before: Tuples, proposals: Iterable[Proposal], after: Tuples) -> Explained:
+    return Explained.of(before, [(action, {"c": CONTROLLER} | arguments) for action, arguments in proposals], after)
+
+
+def _find_requested_pod(sent: Sent) -> str | None:
+    """Return the pod that a request of the controller creates or deletes."""
+    _, is_of_pods, pod = sent.url.partition("?")[0].partition("/pods")
+    if not is_of_pods or not sent.agent.endswith(AGENT):
+        return None
+    return {"POST": NEW, "DELETE": pod.removeprefix("/")}.get(sent.method)
 
 
 def lead(*proposals: Proposal) -> list[Proposal]:
@@ -93,7 +260,20 @@ def lead(*proposals: Proposal) -> list[Proposal]:
 
 
 def _is_own(pod: Object | None) -> bool:
-    return any(owner["kind"] == "ReplicaSet" and owner.get("controller") for owner in owners(pod))
+    is_controlled = any(owner["kind"] == "ReplicaSet" and owner.get("controller") for owner in owners(pod))
+    return pod is not None and is_controlled and is_active(pod)
 
 
-REPLICA_SET = of_store(ReplicaSet)
+def _name_new_pod(step: Abstract, state: Structure) -> Abstract:
+    """Give a requested pod the name that it will get. The API servers generate names in ascending order."""
+    if all(("p", NEW) not in call.arguments or call.action != "create" for call in step.calls):
+        return step
+    unused = [pod for pod in state.universes[spec.Pod] if pod != NEW and (pod,) not in state.true[spec.created]]
+    pod = min(unused, default=NEW)
+    expected = {(CONTROLLER, pod if each == NEW else each) for _, each in step.after.true[spec.expects]}
+    after = replace(step.after, true=step.after.true | {spec.expects: expected})
+    return replace(step, calls=(Call("create", (("c", CONTROLLER), ("p", pod))),), after=after)
+
+
+_UNNAMED = of_store(ReplicaSetController)
+REPLICA_SET = _UNNAMED._replace(read=lambda model, taken: replace(_UNNAMED.read(model, taken), placed=_name_new_pod))

@@ -49,6 +49,20 @@ def rejected_pod(bugs: Bugs) -> Cluster:
     return Cluster(NO_MORE, programs, (workload(REPLICA_SETS, replicas=1),))
 
 
+def scaled_back(bugs: Bugs) -> Cluster:
+    """A ReplicaSet is scaled from zero to one, and back."""
+    user = User(tuple([send("PATCH", REPLICA_SET, {"spec": {"replicas": replicas}}) for replicas in (1, 0)]))
+    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": user}
+    return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=0)))
+
+
+def short_lived_pod(bugs: Bugs) -> Cluster:
+    """A user deletes the pod of a ReplicaSet. A watch breaks, so the controller may never observe that pod."""
+    user = User((send("DELETE", PODS.path(DEFAULT)),))
+    programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs())), breaks=True), "user": user}
+    return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1)), {"breaks": 1})
+
+
 def deleted_ordinal(bugs: Bugs) -> Cluster:
     """A user deletes the pod of a StatefulSet before it has a node."""
     user = User((send("DELETE", PODS.path(DEFAULT, "web-0")),), is_patient=True)
@@ -131,6 +145,8 @@ def rebooted_node(bugs: Bugs) -> Cluster:
 CLUSTERS: Clusters = {
     "scaled-down": scaled_down,
     "rejected-pod": rejected_pod,
+    "scaled-back": scaled_back,
+    "short-lived-pod": short_lived_pod,
     "deleted-ordinal": deleted_ordinal,
     "orphaning": orphaning,
     "emptied-namespace": emptied_namespace,

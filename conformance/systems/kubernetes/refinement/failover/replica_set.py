@@ -1,11 +1,12 @@
 """The active pods of a ReplicaSet, its controller's cache and its requests in flight, in the terms of models/replica_set.py.
 
-The specification has no deletion that fails. So a delayed one is judged when it is sent, and is an eviction when it arrives.
+This model has no work queue for ReplicaSets: a sync may start in any state, so the key counts as always queued. A controller
+waits for its own writes, so it expects only its requests in flight.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
@@ -13,20 +14,21 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_active
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Explained, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Explained, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover, pods_of
-from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, assign
+from kubeproof.conformance.systems.kubernetes.refinement.replica_set import CONTROLLER, NEW, explain_cached_spec
 from kubeproof.models import replica_set as spec
 
 KIND = "replicasets"
 
 
 class Seen(NamedTuple):
-    """The active pods; those in the controller's cache, and the replicas there; its creations and deletions in flight."""
+    """The active pods and the replicas, in the store and in the controller's cache; its creations and deletions in flight."""
 
     active: list[str]
     cached: list[str]
     replicas: int
+    cached_replicas: int
     creations: int
     deletions: list[str]
 
@@ -34,12 +36,14 @@ class Seen(NamedTuple):
 def _seen(state: State) -> Seen:
     held = {each.collection: each.items for each in state.delays if each.task.kind == KIND}
     active = [uid for uid, pod in pods_of(state).items() if is_active(pod.value)]
-    (own,) = held.get(KIND) or of(state.items, KIND)
+    (stored,) = of(state.items, KIND)
+    (cached,) = held.get(KIND) or [stored]
     requests = [each for each in held.get("", ()) if each.key.startswith("pods/")]
     return Seen(
         active,
         [each.uid for each in held["pods"]] if "pods" in held else active,
-        own.value["spec"]["replicas"],
+        stored.value["spec"]["replicas"],
+        cached.value["spec"]["replicas"],
         sum(each.value["method"] == "POST" for each in requests),
         [each.value["about"] for each in requests if each.value["method"] == "DELETE"],
     )
@@ -56,34 +60,32 @@ class ReplicaSet(Abstraction):
         arrived = [uid for uid in new.active if uid not in old.active]
         requested = [*arrived, *[f"request {number}" for number in range(old.creations + new.creations)]]
         sent, pending = requested[: old.creations], requested[len(arrived) :][: new.creations]
-        decided = [uid for uid in (*arrived, *pending) if uid not in sent]
         removed = [uid for uid in old.active if uid not in new.active]
-        has_decided = step.move.task.kind == KIND and step.move.name != ARRIVE
-        condemned = [*removed, *new.deletions] if has_decided else []
-        existed = [*dict.fromkeys((*old.active, *old.cached))]
-        steps: list[Proposal] = []
-        counted = (*old.cached, *sent)
-        for uid in decided:
-            counted = (*counted, uid)
-            steps.append(("create", {"p": uid, "m": counted}))
-        for uid in condemned:
-            counted = tuple([each for each in counted if each != uid])
-            steps.append(("delete_surplus", {"p": uid, "m": counted}))
+        is_own = step.move.task.kind == KIND
+        deleted = removed if is_own else []
+        condemned = [*deleted, *new.deletions] if is_own and step.move.name != ARRIVE else []
+        existed = [*dict.fromkeys((*old.active, *old.cached, *old.deletions))]
+        of_pods = {
+            "create": [uid for uid in (*arrived, *pending) if uid not in sent],
+            "delete_surplus": condemned,
+            "apply_creation": arrived,
+            "observe": arrived,
+            "reject": [uid for uid in sent if uid not in (*arrived, *pending)],
+            "apply_deletion": deleted,
+            "evict": [] if is_own else removed,
+            "reject_deletion": [uid for uid in old.deletions if uid not in (*deleted, *new.deletions)],
+            "observe_removal": [uid for uid in old.cached if uid not in new.cached],
+        }
+        proposals: list[Proposal] = [
+            *[(action, {"c": CONTROLLER, "p": uid}) for action, uids in of_pods.items() for uid in uids],
+            *[("scale_up", {"x": each}) for each in range(old.replicas, new.replicas)],
+            *[("scale_down", {"x": each}) for each in range(new.replicas, old.replicas)],
+            *explain_cached_spec(old.cached_replicas, new.cached_replicas, new.replicas),
+        ]
+        return Explained.of(_tuples(old, existed, sent), proposals, _tuples(new, [*existed, *arrived], pending))
 
-        def calls() -> Iterator[Proposal]:
-            yield from steps
-            yield from ((name, {"p": uid}) for uid in arrived for name in ("apply_creation", "observe"))
-            yield from (("reject", {"p": uid}) for uid in sent if uid not in (*arrived, *pending))
-            yield from (("apply_deletion" if has_decided else "evict", {"p": uid}) for uid in removed)
-            yield from (("observe_removal", {"p": uid}) for uid in old.cached if uid not in new.cached)
-            yield from (("scale_up", {"x": each}) for each in range(old.replicas, new.replicas))
-            yield from (("scale_down", {"x": each}) for each in range(new.replicas, old.replicas))
-
-        pods, assignments = [*existed, *requested, *condemned], [arguments["m"] for _, arguments in steps]
-        functions = assign(assignments, pods, range(len(pods) + max(old.replicas, new.replicas)))
-        before: Tuples = {**functions, **_tuples(old, existed, sent), spec.deleting: [], spec.expects_removal: []}
-        proposals = [(name, arguments | {"c": CONTROLLER}) for name, arguments in calls()]
-        return Explained.of(before, proposals, {**functions, **_tuples(new, [*existed, *arrived], pending)})
+    def fixed(self) -> Elements:
+        return {spec.Pod: [NEW]}
 
 
 def _tuples(seen: Seen, created: list[str], creating: list[str]) -> Tuples:
@@ -93,10 +95,14 @@ def _tuples(seen: Seen, created: list[str], creating: list[str]) -> Tuples:
         spec.created: created,
         spec.removed: removed,
         spec.creating: creating,
+        spec.deleting: seen.deletions,
         spec.leads: [CONTROLLER],
+        spec.queued: [()],
+        spec.sees_wanted: range(seen.cached_replicas),
         spec.sees: [(CONTROLLER, uid) for uid in (*seen.cached, *removed)],
         spec.sees_removed: [(CONTROLLER, uid) for uid in removed if uid not in seen.cached],
         spec.expects: [(CONTROLLER, uid) for uid in creating],
+        spec.expects_removal: [(CONTROLLER, uid) for uid in seen.deletions if uid in seen.cached],
     }
 
 

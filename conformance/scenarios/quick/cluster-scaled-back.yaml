@@ -1,0 +1,7 @@
+# A ReplicaSet is scaled from zero to one and back. Its controller may act on the outdated spec, and ends without pods.
+system: control-plane
+options: {cluster: scaled-back}
+expected: holds
+refines: [replica_set]
+distinct:
+  - {size: {}, states: 491}

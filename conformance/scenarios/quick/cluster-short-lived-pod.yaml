@@ -1,0 +1,8 @@
+# A list misses a pod that was created and deleted. As in a release, that does not queue its ReplicaSet, which the proof assumes.
+system: control-plane
+options: {cluster: short-lived-pod}
+expected: violated
+property: refinement
+refines: [replica_set]
+distinct:
+  - {size: {}, states: 568}
