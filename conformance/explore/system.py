@@ -275,6 +275,10 @@ class Model:
     narrate: Callable[[Sequence[tuple[tuple[Local, ...], Action]]], Sequence[Narrated]] | None = None
     is_whole: bool = False
     not_guaranteed: Mapping[str, str] = field(default_factory=dict)
+    time_budget: str = "time"
+    """The budget that limits the passage of time. For the goals of theorems, all others limit faults, which need not happen."""
+    omits_interleavings: bool = False
+    """Whether a state may offer only one of the moves that could come next. A fair run then takes it, even if it is a fault."""
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

@@ -7,7 +7,7 @@ logic). locality.py checks that a specification meets this condition.
 
 from __future__ import annotations
 
-from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from itertools import chain
@@ -17,7 +17,7 @@ from kubeproof.conformance.refinement.once import Alike
 from kubeproof.conformance.refinement.scope import Scope
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.formulas import Formula, Function, Relation, Sort, Symbol
+from kubeproof.models.logic.formulas import Formula, Function, Relation, Sort, Symbol, Variable
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Indexed, Lazily, Open, Structure, Tuples
@@ -240,7 +240,7 @@ class Judge:
 
     def _is_allowed(self, step: Abstract) -> bool:
         try:
-            self._follow(step, self._structure(step))
+            self._follow(step, self.structure(step))
         except NotAllowed:
             return False
         return True
@@ -251,7 +251,7 @@ class Judge:
             return True
         at = self._known_within(step.before, self._told), self._facts_within(step.given, self._told), step.messages
         if at not in self._well_told:
-            self._well_told[at] = _untrue(self._axioms_of_steps, self._structure(step)) is None
+            self._well_told[at] = _untrue(self._axioms_of_steps, self.structure(step)) is None
         return self._well_told[at]
 
     def unmet(self) -> str | None:
@@ -263,11 +263,19 @@ class Judge:
         state = self._initial(first)
         return next((name for name, formula in self._initially.items() if evaluate(formula, state) is False), None)
 
+    def trace(self, step: Abstract) -> Iterator[tuple[Call, Structure]]:
+        """Yield each action of a step with the state before it. Guards are not checked."""
+        state = self.structure(step)
+        for call in step.calls:
+            yield call, state
+            action = self._actions[call.action]
+            state = after(action, state, _bind(action, call))
+
     def _initial(self, first: Known) -> Structure:
-        return self._structure(Abstract(first, frozenset(), (), first, frozenset()))
+        return self.structure(Abstract(first, frozenset(), (), first, frozenset()))
 
     def _judge(self, step: Abstract) -> tuple[str, ...]:
-        state = self._structure(step)
+        state = self.structure(step)
         if (axiom := _untrue(self._axioms_of_steps, state)) is not None:
             raise NotAllowed(None, None, None, f"the step violates an axiom: {axiom}")
         return self._follow(step, state)
@@ -284,8 +292,7 @@ class Judge:
 
     def _do(self, call: Call, state: Structure) -> Structure:
         action = self._actions[call.action]
-        given = dict(call.arguments)
-        arguments = {each: given[each.name] for each in action.parameters if each.name in given}  # history is omitted
+        arguments = _bind(action, call)
         for guard, holds in enabled(action, state, arguments).items():
             # A guard that is unknown might be false, so it rejects the step, too.
             if holds is not True:
@@ -323,7 +330,8 @@ class Judge:
 
     # ---- knowledge as a structure
 
-    def _structure(self, step: Abstract) -> Structure:
+    def structure(self, step: Abstract) -> Structure:
+        """Return what is known before a step."""
         before = self._before(step.before)
         told: dict[Relation, Tuples] = {}
         for relation, arguments in step.given:
@@ -363,6 +371,12 @@ class Judge:
     def _is_fixed(self, *symbols: Symbol) -> bool:
         """Return whether the elements of the symbols' sorts are the same in all steps."""
         return all(sort in self._world.universes for symbol in symbols for sort in symbol.sorts)
+
+
+def _bind(action: Action, call: Call) -> dict[Variable, Any]:
+    """Return the values of an action's parameters. A call omits those that only history variables read."""
+    given = dict(call.arguments)
+    return {each: given[each.name] for each in action.parameters if each.name in given}
 
 
 def _outside(found: Iterable[Tuple], known: Container[Tuple]) -> Tuples:

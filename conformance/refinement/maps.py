@@ -46,3 +46,5 @@ class RefinementMap(NamedTuple):
     """Lists the features of a model that the specification does not cover. A model with any is not checked at all."""
     read: Callable[[Model, Iterable[Transition]], Reading]
     """Translates the steps of a model for which `leaves_out` is empty."""
+    lacks_for_goals: Callable[[Model], list[str]] = lambda _: []
+    """Lists what the liveness theorems need, and the model or the mapping lacks. Their goals are then not checked."""

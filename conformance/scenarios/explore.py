@@ -6,7 +6,7 @@ import shlex
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -26,6 +26,7 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.proofs.custom_file import names_file
+from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.whole import compare
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -33,6 +34,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, ste
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import Findings
+from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import map_for, refine
@@ -75,7 +77,8 @@ class Violation(NamedTuple):
     """A property that does not hold, and a path that shows it.
 
     Its last state violates a safety property. A property of recovery or liveness is violated after the last state, or in a run
-    that repeats `loop` forever. That `needs_all_steps`: one that was dropped might lead to the goal.
+    that repeats `loop` forever. That `needs_all_steps`: one that was dropped might lead to the goal. If the goal is that
+    of a theorem, `refines` has its specification.
     """
 
     property: str
@@ -84,6 +87,7 @@ class Violation(NamedTuple):
     loop: Way
     is_safety: bool
     needs_all_steps: bool = False
+    refines: tuple[str, ...] = ()
 
 
 class NotShown(Exception):
@@ -148,6 +152,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         judge(found, exploration, limits)
         for mapping in mappings:
             _compare(found, name, scenario, model, mapping, limits)
+        _check_goals(found, name, scenario, [each for each in specs if each not in mappings], exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
             found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
     except NotShown as violated:
@@ -332,6 +337,30 @@ def _compare(found: Findings, name: str, scenario: Scenario, model: Model, file:
         found.verdict, found.message = Verdict.UNKNOWN, f"{file} maps all states to the same one, so {spec} binds no step"
 
 
+def _check_goals(
+    found: Findings, name: str, scenario: Scenario, specs: Iterable[str], exploration: Search, limits: Limits
+) -> None:
+    """Check the theorems of the specifications against which all steps of a complete search were checked.
+
+    A run that misses a goal says more than a rejected step or another number of states, so it becomes the verdict.
+    """
+    model = exploration.model
+    mappings = {spec: map_for(spec, model) for spec in specs if found.details["complete"] and spec in found.properties}
+    outcomes = check_theorems([*mappings.values()], model, exploration.statistics.distinct, exploration.taken_steps(), limits)
+    for spec, mapping in mappings.items():
+        for id_, theorem in list_theorems(mapping.specification).items():
+            lasso, unchecked = outcomes[id_]
+            if unchecked:
+                found.not_judged[id_] = unchecked
+                continue
+            found.properties[id_] = Verdict.HOLDS if lasso is None else Verdict.VIOLATED
+            if lasso is not None and found.broken not in outcomes:
+                violation = Violation(id_, theorem.sentence, *lasso, is_safety=False, needs_all_steps=True, refines=(spec,))
+                ending = "a fair loop follows" if lasso.loop else "no step has to follow"
+                found.details |= evidence(name, scenario, model, violation)
+                found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(lasso.way))}: {ending}.")
+
+
 def _figures(exploration: Search) -> dict[str, object]:
     statistics = exploration.statistics
     events, labels = exploration.coverage()
@@ -370,7 +399,7 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
     way = [*violation.way, *violation.loop]
     confirm(model, way)
-    path = _kept(name, "", scenario, model, way)
+    path = _kept(name, "", scenario, model, way, violation.refines)
     if model.record is not None:
         wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
         judged = check_file(str(path), "run", Limits())
@@ -388,11 +417,11 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
     }
 
 
-def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way) -> Path:
+def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:
     """Write a path as a Run in a new temporary folder."""
     path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{Path(name).stem}{suffix}.ndjson"
     with replacing(str(path)) as file:
-        recorded.write(file, f"kubeproof explore {name}", scenario, model, way)
+        recorded.write(file, f"kubeproof explore {name}", scenario, model, way, refines)
     return path
 
 

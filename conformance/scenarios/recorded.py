@@ -42,14 +42,17 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     leaves_out: list[str] = []
     forbid: list[str] | msgspec.UnsetType = msgspec.UNSET
     node_options: dict[str, bool | int | str] | msgspec.UnsetType = msgspec.UNSET
+    refines: list[str] | msgspec.UnsetType = msgspec.UNSET
+    """The specification with the goal that the path misses."""
 
 
-def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way) -> None:
+def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> None:
     """Write the Run: the system's own events if the model has them, else one event per step."""
     numbers = _numbers(model, way)
     options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
+    options.refines = [*refines] or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _events(model, way))
 
@@ -65,7 +68,7 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         raise InvalidInput("options", None, explained(str(error), Options)) from error
     if own is not None:
         scenario = own.scenario(options.size, options.options, system=header.system)
-        return msgspec.structs.replace(scenario, forbid=options.forbid or []), options.way
+        return msgspec.structs.replace(scenario, forbid=options.forbid or [], refines=options.refines or []), options.way
     if is_own(header.system):
         raise InvalidInput("system", None, f"expected --model with the user's file, as this is a Run of {header.system}")
     if node is None:
@@ -79,6 +82,7 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         bugs=options.bugs,
         node=node or options.node,
         leaves_out=options.leaves_out,
+        refines=options.refines or [],
         forbid=options.forbid or [],
         node_options=options.node_options or {},
     )

@@ -23,7 +23,9 @@ from kubeproof.conformance.run.run import Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
+from kubeproof.conformance.scenarios.goals import misses_goal
 from kubeproof.conformance.scenarios.own_model import OwnModel, imported
+from kubeproof.conformance.scenarios.refine import map_for
 from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 
@@ -156,7 +158,8 @@ def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | 
         recorded.write(comparison, header.source, scenario, model, way)
         last = comparison.line
         comparison.end()
-        if not reproduced.violates(model, way, limits):
+        misses = (misses_goal(map_for(name, model), model, way, limits) for name in scenario.refines)
+        if not reproduced.violates(model, way, limits) and not any(misses):
             raise Different(last, "property", "a violation after this step", "none")
 
     return Maker(make, len(way), recorded.sentences(model, way))

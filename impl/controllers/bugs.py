@@ -20,6 +20,11 @@ class Bugs:
         "safety",
         "A ReplicaSet deletes a pod that it has cached as its own, though a user has released it meanwhile.",
     )
+    pod_events_ignored: bool = bug(
+        "k/k#6866, volcano-sh/kthena#517",
+        "liveness",
+        "The events of pods do not queue their ReplicaSet: a pod that is deleted is not replaced.",
+    )
     past_readiness_trusted: bool = bug(
         "k/k#41889, k/k#38418",
         "safety",

@@ -10,7 +10,7 @@ from collections.abc import Generator
 from functools import partial
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Controller, Next, Step, Watched
+from kubeproof.impl.client.controller import Controller, Next, Step, Watched, no_keys
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, create, delete_by_name
 from kubeproof.impl.client.times import timestamp
@@ -39,7 +39,8 @@ FAILURE = "ReplicaFailure"
 
 def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
     """Return the controller for all ReplicaSets."""
-    watches = (Watched(REPLICA_SETS), Watched(PODS, claimer_keys("ReplicaSet", REPLICA_SETS)))
+    pod_keys = no_keys if bugs.pod_events_ignored else claimer_keys("ReplicaSet", REPLICA_SETS)
+    watches = (Watched(REPLICA_SETS), Watched(PODS, pod_keys))
     return Controller("replicaset-controller", watches, partial(_reconcile, bugs, pick, REPLICA_SETS), expects=(PODS,))
 
 

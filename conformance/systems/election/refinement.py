@@ -596,4 +596,6 @@ def called(call: Any, by: Seen) -> Iterator[Fact]:
             yield spec.sent, (request,)
 
 
-ELECTION = RefinementMap(BY_CANDIDATE, leaves_out, read)
+ELECTION = RefinementMap(
+    BY_CANDIDATE, leaves_out, read, lambda _: ["a mapping that shows the clocks and requests of whole states"]
+)

@@ -57,6 +57,17 @@ def workload(world: World, kind: str, **spec: Any) -> None:
 # ---- workloads
 
 
+def deleted_pods_are_replaced(bugs: Bugs) -> bool:
+    world = World(replica_set(bugs))
+    workload(world, "replicasets", replicas=1)
+    world.settle()
+    world.pass_time(1)
+    (pod,) = names(world.get(ALL_PODS))
+    world.send("DELETE", f"{ALL_PODS}/{pod}")
+    world.settle()
+    return len(names(world.get(ALL_PODS))) == 1
+
+
 def released_pods_stay(bugs: Bugs) -> bool:
     world = World(replica_set(bugs))
     workload(world, "replicasets", replicas=1)
@@ -229,6 +240,7 @@ def nodes_have_their_own_ranges(bugs: Bugs) -> bool:
 
 PROMISES: dict[str, Callable[[Bugs], bool]] = {
     "released_pods_deleted": released_pods_stay,
+    "pod_events_ignored": deleted_pods_are_replaced,
     "past_readiness_trusted": pods_are_created_after_ready_ones,
     "unseen_owners_missing": objects_live_as_long_as_their_owner,
     "deletions_of_owners_only": objects_go_after_their_owner,

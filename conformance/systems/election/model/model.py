@@ -220,6 +220,7 @@ def model(
         messages_max=0,
         budgets=budgets,
         joint_events=tuple(_time_passes(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None)),
+        time_budget=TICKS,
         symmetry=Symmetry(tuple(range(candidates)), rename) if symmetry else None,
         always=tuple(
             _wanted(

@@ -18,6 +18,7 @@ from kubeproof.conformance.refinement.judge import Fact
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen, Sent
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
+from kubeproof.conformance.systems.kubernetes.model.users import User
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -63,6 +64,12 @@ class Schedulers(OfStore):
 
     def lacks(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
+
+    def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:
+        # In the specification every node exists for ever, so a pod would seem to fit on a deleted one.
+        requests = [request for program in programs if isinstance(program, User) for request in program.requests]
+        deletes_node = any(isinstance(each, Sent) and each.method == "DELETE" and "/nodes/" in each.url for each in requests)
+        return ["nodes that are not deleted"] if deletes_node else []
 
     def leaves_out(self) -> list[str]:
         return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []

@@ -48,6 +48,10 @@ class OfStore(Abstraction):
         """Return what the specification does not cover of the components."""
         return []
 
+    def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:  # noqa: ARG002
+        """Return what the liveness theorems need, and these components lack."""
+        return []
+
     def covers(self, program: Program) -> bool:  # noqa: ARG002
         """Whether the specification also describes a component."""
         return False
@@ -97,7 +101,11 @@ def of_store(make: type[OfStore]) -> RefinementMap:
         world, start = whole.world({*map(explain, (setup, *steps))}), First(known(freeze(whole.state())), frozenset())
         return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup])
 
-    return RefinementMap(make.specification, leaves_out, read)
+    def lacks_for_goals(model: Model) -> list[str]:
+        assert isinstance(model.system, Programs)
+        return make(()).lacks_for_goals(model.system.programs)
+
+    return RefinementMap(make.specification, leaves_out, read, lacks_for_goals)
 
 
 def _api_of(system: Programs) -> Api:

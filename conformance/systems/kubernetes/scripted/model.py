@@ -117,6 +117,7 @@ def model(
         describe=executions.describe,
         narrate=executions.narrate,
         bounds={FAULTS: faults},
+        omits_interleavings=True,
     )
 
 

@@ -161,6 +161,7 @@ def model(
         describe=describe,
         narrate=partial(narrate, cluster.moves, masters, etcd, fault),
         is_whole=True,
+        omits_interleavings=has_shortcuts,
     )
 
 

@@ -96,4 +96,4 @@ def _bindings(old: dict[str, Item], new: dict[str, Item]) -> list[tuple[str, str
 
 
 KUBELETS = of_failover(Kubelets, lambda cluster: ["the restore of a backup"] if BACKUP in cluster.settings.keepers else [])
-SCHEDULING = of_failover(Scheduling, other_writers)
+SCHEDULING = of_failover(Scheduling, other_writers)._replace(lacks_for_goals=lambda _: ["a mapping that shows which pods exist"])

@@ -1,0 +1,128 @@
+"""Checks the goals of a specification's liveness theorems on the fair runs of a model that refines it.
+
+A refinement of steps carries only safety over: a controller that does nothing refines every specification. So the conclusion of
+each theorem is checked again, on the states that the refinement mapping gives, and under the model's own fairness: every move
+that stays enabled is taken, unless it is a fault. A run counts if it meets the theorem's assumptions in the end.
+
+A mapping may leave parts of a state unknown, and bounds may cut a run short. So there are two searches: `holds` needs that no run
+can possibly miss the goal, and `violated` that one certainly does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from itertools import product
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from kubeproof.conformance.explore.fairness import Marks
+from kubeproof.conformance.explore.liveness import Lasso
+from kubeproof.conformance.explore.state_graph import Runs, StateGraph
+from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.refinement.mapped_graph import MappedGraph, Truth
+from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.models.logic.evaluator import UNKNOWN
+from kubeproof.models.logic.formulas import Formula, Real, Variable, conjunction, name_of
+from kubeproof.models.logic.rewriting import closed, free_variables
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.theorems import Shape, Theorem
+
+VACUOUS = "vacuous: its goal is missed in no state"
+NEVER_CALM = "vacuous: in no fair run that misses its goal at first do its faults stop and its assumptions hold"
+
+Values = Mapping[Variable, Any]
+
+
+class Outcome(NamedTuple):
+    """A goal holds, unless a `lasso` misses it, or there is a reason why it is `unchecked`."""
+
+    lasso: Lasso | None = None
+    unchecked: str = ""
+
+
+def list_theorems(specification: Specification) -> dict[str, Theorem]:
+    """Return the theorems whose goals are checked, by their ids in a result. The others only support proofs."""
+    return {f"{specification.name}.{name}": theorem for name, theorem in specification.theorems.items() if theorem.source}
+
+
+def check_goals(mapping: RefinementMap, model: Model, graph: StateGraph, limits: Limits) -> dict[str, Outcome]:
+    """Check each theorem of a mapping's specification. Raises LimitReached."""
+    mapped = MappedGraph(mapping.specification, mapping.read(model, graph.steps), graph)
+    theorems = list_theorems(mapping.specification)
+    return {id_: _check_theorem(theorem, model, mapped, limits) for id_, theorem in theorems.items()}
+
+
+def _check_theorem(theorem: Theorem, model: Model, mapped: MappedGraph, limits: Limits) -> Outcome:
+    """Check a theorem for each value of its variables. It is vacuous only if it is so for all."""
+    goal = theorem.goal
+    # A number, such as a bound in an assumption, cannot be enumerated. It stays unknown.
+    numbers = {variable: UNKNOWN for variable in theorem.variables if variable.sort is Real}
+    variables = tuple([variable for variable in theorem.variables if variable not in numbers])
+    if theorem.shape is Shape.SETTLES and not _is_assumed_of_variables(theorem):
+        # A finite graph has finitely many elements, so all of them settle if each does. This needs no lasting names.
+        goal = closed(variables, goal)
+        variables = ()
+    for variable in variables:
+        if variable.sort not in mapped.universes:
+            return Outcome(unchecked=f"it is about one {name_of(variable.sort)}, and the mapping names these anew in each step")
+    reasons = set()
+    for elements in product(*(mapped.universes[variable.sort] for variable in variables)):
+        limits.check()
+        outcome = _check_instance(theorem, goal, numbers | dict(zip(variables, elements, strict=True)), model, mapped)
+        if outcome.lasso is not None:
+            return outcome
+        reasons.add(outcome.unchecked)
+    if doubts := reasons - {"", VACUOUS, NEVER_CALM}:
+        return Outcome(unchecked=min(doubts))
+    return Outcome(unchecked=min(reasons, default=VACUOUS))
+
+
+def _is_assumed_of_variables(theorem: Theorem) -> bool:
+    return any(not free_variables(each).isdisjoint(theorem.variables) for each in _list_assumed(theorem))
+
+
+def _list_assumed(theorem: Theorem) -> Iterator[Formula]:
+    yield from (each.formula for each in theorem.assumptions.stable.values())
+    yield from (each.guard.formula for each in theorem.assumptions.calm.values())
+
+
+def _check_instance(theorem: Theorem, goal: Formula, values: Values, model: Model, mapped: MappedGraph) -> Outcome:
+    graph = mapped.graph
+    missed = ~mapped.evaluate(goal, values)
+    waits = missed & mapped.evaluate(theorem.when, values)
+    if not waits.possibly.any():
+        return Outcome(unchecked=VACUOUS)
+    stable = mapped.evaluate(conjunction(*(each.formula for each in theorem.assumptions.stable.values())), values)
+    is_fault = np.array([edge.is_fault for edge in graph.edges], np.bool_)
+    is_dropped = np.array([bool(edge.dropped) for edge in graph.edges], np.bool_)
+    calm = mapped.evaluate_calm(theorem.assumptions, values) & Truth(~is_fault, ~is_fault)
+    obligatory = ~is_fault
+    if not model.omits_interleavings:
+        obligatory &= ~mapped.mark_only(theorem.assumptions.faults)
+    # A run that waits goes on waiting until it reaches the goal (the premise `waits`), so its calm part starts in such a state.
+    inside = stable & missed if theorem.shape is Shape.LEADS_TO else stable
+
+    possible = Runs(waits.possibly, inside.possibly, missed.possibly, calm.possibly, obligatory & ~is_dropped)
+    if (doubtful := graph.find_fair_run(possible)) is None:
+        return _check_vacuity(graph, waits.certainly, possible._replace(inside=stable.possibly))
+    certain = Runs(waits.certainly, inside.certainly, missed.certainly, calm.certainly, obligatory)
+    if (found := graph.find_fair_run(certain)) is not None:
+        return Outcome(graph.make_lasso(*found))
+    way, _ = doubtful
+    last = way[-1].target if way else 0
+    bounds = [edge.dropped for edge in graph.edges if edge.source == last and edge.dropped and not edge.is_fault]
+    if bounds:
+        return Outcome(unchecked=f"the bound {model.set_by.get(bounds[0], bounds[0])} ends a run before it reaches the goal")
+    return Outcome(unchecked="the mapping does not determine whether a run reaches its goal and meets its assumptions")
+
+
+def _check_vacuity(graph: StateGraph, waits: Marks, runs: Runs) -> Outcome:
+    """A goal that no fair run misses is checked only if some run that the theorem is about has to reach it."""
+    if not waits.any():
+        return Outcome(unchecked=VACUOUS)
+    later = graph.mark_reachable(waits)
+    if graph.find_fair_run(runs._replace(begin=later, recurring=later)) is None:
+        return Outcome(unchecked=NEVER_CALM)
+    return Outcome()

@@ -1,0 +1,174 @@
+"""The states and edges of a graph in the terms of a specification.
+
+A refinement mapping translates local steps, and says what is known after each. The state of the specification is what all local
+states of a global state determine together.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from kubeproof.conformance.explore.fairness import Marks
+from kubeproof.conformance.explore.state_graph import StateGraph
+from kubeproof.conformance.refinement.judge import Abstract, Judge, Known, has_ghosts
+from kubeproof.conformance.refinement.maps import Reading
+from kubeproof.conformance.refinement.once import Alike
+from kubeproof.models.logic.evaluator import evaluate
+from kubeproof.models.logic.formulas import Formula, Sort, Variable
+from kubeproof.models.logic.rewriting import free_variables, symbols_of
+from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.theorems import Assumptions
+
+LocalKey = tuple[int, int]
+"""A component, and the number of its local state."""
+
+
+class Truth(NamedTuple):
+    """For each state or edge, whether a formula is certainly true, and whether it may be."""
+
+    certainly: Marks
+    possibly: Marks
+
+    @classmethod
+    def of(cls, results: Sequence[bool | None]) -> Truth:
+        """Return the marks of the evaluator's results."""
+        return cls(*(np.array([result in true for result in results], np.bool_) for true in ((True,), (True, None))))
+
+    def __invert__(self) -> Truth:
+        return Truth(~self.possibly, ~self.certainly)
+
+    def __and__(self, other: Truth) -> Truth:
+        return Truth(self.certainly & other.certainly, self.possibly & other.possibly)
+
+
+class _Part(NamedTuple):
+    """What a local state determines, with the elements that only its step has."""
+
+    known: Known
+    elements: tuple[tuple[Sort, tuple[Any, ...]], ...] = ()
+
+
+UNKNOWN = _Part(Known())
+
+
+class MappedGraph:
+    """Evaluates formulas in the states of a graph, and the assumptions of a theorem on its edges."""
+
+    def __init__(self, specification: Specification, reading: Reading, graph: StateGraph) -> None:
+        self.graph = graph
+        self.universes = reading.world.universes
+        self._specification = specification
+        self._judge = Judge(specification, reading.world)
+        covered = {id(step): reading.abstract(step) for step in (*reading.prepared, *reading.steps)}
+        self._steps = [covered.get(id(step)) for step in graph.steps]
+        translated = [
+            ((step[0], graph.number(step[1])), (step[0], graph.number(step[3].state)), covered[id(step)])
+            for step in (*reading.prepared, *reading.steps)
+        ]
+        parts = _find_parts(translated)
+        self._states = [[parts.get(key, UNKNOWN) for key in enumerate(map(graph.number, each.locals))] for each in graph.states]
+        self._projections: dict[frozenset[Any], tuple[list[_Part], list[int]]] = {}
+        self._calm: dict[tuple[Any, ...], Truth] = {}
+
+    def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
+        """Evaluate a formula in each state. No implementation has history variables, so a formula with any is unknown."""
+        if has_ghosts(formula):
+            return Truth.of([None] * len(self._states))
+        distinct, which = self._project(frozenset(symbols_of(formula)))
+        steps = [Abstract(known, frozenset(), (), known, frozenset(), dict(elements)) for known, elements in distinct]
+        truth = Truth.of([evaluate(formula, self._judge.structure(step), values) for step in steps])
+        return Truth(truth.certainly[which], truth.possibly[which])
+
+    def _project(self, symbols: frozenset[Any]) -> tuple[list[_Part], list[int]]:
+        """Return the states that differ in these symbols, and for each state of the graph which of them it is."""
+        if symbols not in self._projections:
+            alike = Alike[Known]()
+            narrow = alike.once(lambda known: known.within(symbols))
+            numbers: dict[tuple[_Part, ...], int] = {}
+            keys = (tuple([_Part(narrow(known), elements) for known, elements in parts]) for parts in self._states)
+            which = [numbers.setdefault(key, len(numbers)) for key in keys]
+            self._projections[symbols] = [*map(_merge, numbers)], which
+        return self._projections[symbols]
+
+    def evaluate_calm(self, assumptions: Assumptions, values: Mapping[Variable, Any]) -> Truth:
+        """Return for each edge whether it may recur forever: none of its actions is a fault or breaks a calm guard."""
+        read = {variable for each in assumptions.calm.values() for variable in free_variables(each.guard.formula)}
+        values = {variable: element for variable, element in values.items() if variable in read}
+        key = assumptions, *values.values()
+        if key not in self._calm:
+            of_steps = [step is None or self._is_calm(step, assumptions, values) for step in self._steps]
+            self._calm[key] = Truth.of([_conjoin(of_steps[number] for number in edge.steps) for edge in self.graph.edges])
+        return self._calm[key]
+
+    def _is_calm(self, step: Abstract, assumptions: Assumptions, values: Mapping[Variable, Any]) -> bool | None:
+        names = {call.action for call in step.calls}
+        if not names.isdisjoint(assumptions.faults):
+            return False
+        if names.isdisjoint(assumptions.calm):
+            return True
+        results = []
+        for call, state in self._judge.trace(step):
+            if call.action in assumptions.calm:
+                guard = assumptions.calm[call.action].guard
+                given = dict(call.arguments)
+                arguments = {each: given.get(each.name) for each in guard.parameters}
+                results.append(None if has_ghosts(guard.formula) else evaluate(guard.formula, state, {**values, **arguments}))
+        return _conjoin(results)
+
+    def mark_only(self, actions: Collection[str]) -> Marks:
+        """Return for each edge whether it has some of these actions, and no others."""
+        of_steps = [{call.action for call in step.calls} if step else set() for step in self._steps]
+        of_edges = [set[str]().union(*(of_steps[number] for number in edge.steps)) for edge in self.graph.edges]
+        return np.array([bool(names) and names.issubset(actions) for names in of_edges], np.bool_)
+
+
+def _conjoin(results: Iterable[bool | None]) -> bool | None:
+    distinct = {*results}
+    if False in distinct:
+        return False
+    return None if None in distinct else True
+
+
+def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[LocalKey, _Part]:
+    """Return what each local state determines.
+
+    What is known before a step may stem from the message that it receives, so that is the last resort. A mapping need not
+    describe the states of a stutter: they are the same state of the specification.
+    """
+    stutters = defaultdict[LocalKey, list[LocalKey]](list)
+    for before, after, step in steps:
+        if not step.calls:
+            stutters[before].append(after)
+            stutters[after].append(before)
+    parts: dict[LocalKey, _Part] = {}
+    for described in ([(key, step.after, step) for _, key, step in steps], [(key, step.before, step) for key, _, step in steps]):
+        waiting = []
+        for key, known, step in described:
+            if key not in parts and (known.true or known.closed or known.values):
+                parts[key] = _Part(known, tuple([(sort, tuple(elements)) for sort, elements in step.elements.items()]))
+                waiting.append(key)
+        for key in waiting:
+            for other in stutters[key]:
+                if other not in parts:
+                    parts[other] = parts[key]
+                    waiting.append(other)
+    return parts
+
+
+def _merge(parts: Sequence[_Part]) -> _Part:
+    merged = Known()
+    elements = defaultdict[Sort, dict[Any, None]](dict)
+    for known, own in parts:
+        for relation, tuples in known.true.items():
+            merged.true.setdefault(relation, set()).update(tuples)
+        for relation, prefixes in known.closed.items():
+            merged.closed.setdefault(relation, set()).update(prefixes)
+        for function, values in known.values.items():
+            merged.values.setdefault(function, {}).update(values)
+        for sort, some in own:
+            elements[sort].update(dict.fromkeys(some))
+    return _Part(merged, tuple([(sort, tuple(some)) for sort, some in elements.items()]))

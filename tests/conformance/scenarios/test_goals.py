@@ -1,0 +1,70 @@
+"""The goals of liveness theorems, on the fair runs of scenarios that refine their specifications."""
+
+import json
+from importlib import import_module
+from pathlib import Path
+
+from kubeproof.conformance.refinement.goals import VACUOUS
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.scenarios import goals
+from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.scenario import Scenario, checked
+from kubeproof.impl.client.work_queue import WorkQueue
+
+KEPT = "replica_set.replicas_are_kept"
+
+
+def explore_cluster(cluster, *bugs):
+    scenario = checked("test", Scenario("control-plane", options={"cluster": cluster}, bugs=[*bugs]))
+    return explore_scenario("test", scenario, Limits(), How(refines=("replica_set",)))
+
+
+def test_a_goal_holds_and_one_that_is_never_missed_is_not_checked():
+    result = explore("cluster-scaled-down", (), Limits())
+    assert result.details["properties"][KEPT] == "holds"
+    assert result.details["not_judged"] == {"ownership.garbage_is_collected": VACUOUS}
+
+
+def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():
+    result = explore_cluster("rejected-pod", "pod_events_ignored")
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, KEPT)
+    assert "observes the deletion of pod" in result.details["evidence"][-1]["what"]
+    path = Path(result.details["counterexample"])
+    assert replay(str(path), Limits()).verdict is Verdict.HOLDS
+
+    # One step earlier an event is outstanding, so the path shows nothing.
+    header, *events = path.read_text().splitlines()
+    shortened = json.loads(header)
+    shortened["options"]["way"].pop()
+    path.write_text("\n".join([json.dumps(shortened), *events[:-1], ""]))
+    assert replay(str(path), Limits()).details["field"] == "property"
+
+
+def test_a_dropped_requeue_misses_the_goal(monkeypatch):
+    monkeypatch.setattr(WorkQueue, "add_failed", lambda *_: None)
+    result = explore_cluster("rejected-pod")
+    assert result.property == KEPT
+    assert "done.nothing_to_do" in result.details["refines"]["replica_set"]["refused_by"]
+
+
+def test_retries_without_progress_are_a_fair_loop(monkeypatch):
+    def fail(*_):
+        yield from ()
+        return "no pod is created"
+
+    monkeypatch.setattr(import_module("kubeproof.impl.controllers.replica_set"), "_scale", fail)
+    result = explore_cluster("scaled-down")
+    assert (result.property, result.details["loop"]) == (KEPT, 1)
+    assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
+
+
+def test_a_goal_of_a_large_model_is_not_checked(monkeypatch):
+    monkeypatch.setattr(goals, "STATES_MAX", 10)
+    assert explore_cluster("scaled-down").details["not_judged"] == {KEPT: goals.TOO_LARGE}
+
+
+def test_a_controller_without_expectations_does_not_refine_the_specification():
+    result = explore_cluster("replica-set-crash", "own_writes_not_awaited")
+    assert "expects" in result.details["refines"]["replica_set"]["refused_by"]
