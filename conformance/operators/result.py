@@ -176,7 +176,7 @@ def _is_alike(point: Point, tested: Point) -> bool:
 def _covered(campaign: Campaign) -> str:
     cases = [each.case for each in campaign.ledger.having(*DECIDED)]
     singles = {case.faults[0] for case in cases if len(case.faults) == 1}
-    by_noun = {
+    by_noun: dict[str, set[object]] = {
         "write": {each.point for each in singles if each.kind in AT_WRITES},
         "request": {each.point for each in singles if each.kind in AT_REQUESTS},
         "step": {each.step for each in singles if not each.point},
