@@ -20,12 +20,12 @@ import psutil
 from kubeproof.conformance.operators.harness import guard
 from kubeproof.conformance.operators.harness.activity import newest_pid, processes_among
 from kubeproof.conformance.operators.harness.environment import Launch
+from kubeproof.conformance.operators.harness.last_error import GO_CRASH, find_last_error
 from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
 """Characters of a line of output that are kept."""
-SHOWN_MAX = 400
 PROBED_MAX = 200
 """Up to so many new ids are probed one by one, which is faster than listing all processes."""
 DEATH_S = 10
@@ -69,6 +69,8 @@ class ProcessTree:
         self._guard, self._marker, self._on_line = guarded, started.environment[guard.MARKER], on_line
         self._others, self._newest_pids = set(psutil.pids()), deque[int](maxlen=4)
         self._partial, self._last = b"", deque[str](maxlen=200)
+        self._crash: list[str] = []
+        """The first line of a crash in Go. The stacks of all goroutines may follow it, which are more than is kept."""
         readable, writable = os.pipe()
         try:
             self._process = host.start(started.command, started.environment, directory, writable)
@@ -125,11 +127,9 @@ class ProcessTree:
         return seconds
 
     def last_output(self) -> str:
-        """The last line of output, after the panic if Go has printed a stack."""
+        """The last error in the output, or else its last line."""
         self._read()
-        lines = [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])]
-        panics = [each for each in lines[:-1] if each.startswith(("panic:", "fatal error:"))]
-        return " ... ".join(" ".join(each.split())[:SHOWN_MAX] for each in [*panics[:1], *lines[-1:]])
+        return find_last_error(self._crash or [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])])
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to all processes."""
@@ -188,6 +188,8 @@ class ProcessTree:
     def _take(self, line: bytes) -> None:
         if text := line[:LINE_MAX].decode(errors="replace").rstrip():
             self._last.append(text)
+            if text.startswith(GO_CRASH) and not self._crash:
+                self._crash = [text]
             self._on_line(text)
 
 

@@ -36,7 +36,8 @@ class Harness:
     def __init__(self, operator: Operator, prepared: Prepared | None = None) -> None:
         self._operator, self._prepared = operator, prepared or prepare(operator)
         self._identity = self._prepared.identity
-        self._warnings = self._prepared.warnings
+        self._lost: tuple[str, ...] = ()
+        """What the operator lacks, if it gets no pod."""
         self._runtime = self._start_runtime()
         self._guard = Guard()
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -66,8 +67,10 @@ class Harness:
             play = Play(loop, site, cluster, prepared.token, test, judge)
             runner.run(play.run())
         record = play.record()
+        if record.ending.reason == "no-start":
+            record = record._replace(ending=record.ending._replace(message="; ".join((record.ending.message, *self._lost))))
         processor_s = record.processor_s + time.process_time() - begun
-        return record._replace(warnings=(*self._warnings, *record.warnings), processor_s=processor_s)
+        return record._replace(warnings=(*prepared.warnings, *self._lost, *record.warnings), processor_s=processor_s)
 
     def close(self) -> None:
         """Remove the files of the harness."""
@@ -86,7 +89,7 @@ class Harness:
                 raise InvalidInput(
                     "--stub", None, f"needs namespaces, which this system does not give ({error.strerror})"
                 ) from None
-            self._warnings += (WITHOUT_POD.format(error.strerror),)
+            self._lost = (WITHOUT_POD.format(error.strerror),)
             return None
 
     def __enter__(self) -> Self:

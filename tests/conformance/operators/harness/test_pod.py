@@ -178,6 +178,7 @@ def test_without_namespaces_it_runs_as_a_plain_process_and_says_what_is_lost(mon
     record = run(operator(surroundings=Surroundings()), judge=Counts([2]))
     assert record.ending.reason == "completed"
     assert "(unshare: Operation not permitted): it has no service account files" in record.warnings[0]
+    assert "runs without a pod" in run(operator(command=DATABASE_OPERATOR, surroundings=Surroundings())).ending.message
     with pytest.raises(InvalidInput, match="needs namespaces"):
         run(operator(surroundings=Surroundings.parse("loopback", [DATABASE])))
 

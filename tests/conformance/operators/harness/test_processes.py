@@ -65,7 +65,7 @@ def test_a_command_that_does_not_exist() -> None:
     [
         ("echo one; printf 'no flag' >&2; exit 2", "exited with code 2 while it started; its last output: no flag"),
         ("kill -SEGV $$", "was killed by SIGSEGV while it started; it has printed nothing"),
-        ("echo 'panic: nil map'; echo '  main.go:7'; exit 2", "its last output: panic: nil map ... main.go:7"),
+        ("echo 'panic: nil map'; seq 300; exit 2", "its last output: panic: nil map"),
         ("echo waiting; sleep 600", "has read no object of the cluster in $KUBECONFIG within 0.3 s; its last output: waiting"),
     ],
 )
