@@ -43,7 +43,7 @@ def init(examples: bool) -> int:
     """
     if examples:
         return _write_examples(Path(EXAMPLES.name))
-    from kubeproof.conformance.operators.scaffold import PLAN, first_plan
+    from kubeproof.conformance.operators.scaffold import PLAN, SETUP, first_plan
     from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, read_project
 
     folder = Path()
@@ -57,8 +57,13 @@ def init(examples: bool) -> int:
             click.echo(printable(f"{name}: `kubeproof verify` explores {application}"))
     if plan := first_plan(folder):
         if not (folder / PLAN).exists():
+            if not (folder / SETUP).exists():
+                _append(folder / SETUP, plan.setup)
+                click.echo(f"{SETUP}: the operator's definitions, roles and webhooks")
             _append(folder / PLAN, plan.text)
-            click.echo(f"{PLAN}: creates the samples, deletes them, and creates them again")
+            click.echo(f"{PLAN}: creates the samples, changes them, deletes them, and creates them again")
+            for note in plan.notes:
+                click.echo(printable(f"{PLAN}: {note}"))
         text += plan.configuration
         click.echo(f"{name}: `kubeproof verify` tests the operator with {PLAN}; build bin/manager first")
     if text:

@@ -1,23 +1,38 @@
-"""Writes a first plan for a repository with kubebuilder's layout: its samples are created, deleted, and created again."""
+"""Writes a first plan for a repository with kubebuilder's layout: its samples are created, changed, deleted and recreated."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
+import re
+import shlex
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+import yaml
+
+from kubeproof.conformance.operators.changes import find_patch, postpone_schedules
+from kubeproof.conformance.operators.plan import LEAVES_CLUSTER, LOADS_CODE, VARIABLE
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs import files
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import render_kustomization
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
 RBAC = frozenset({"ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"})
 EXISTING_NAMESPACES = frozenset({"default", "kube-system", "kube-public", "kube-node-lease"})
-PLAN = "plan.yaml"
+PLAN, SETUP, DEFAULT = "plan.yaml", "plan-setup.yaml", "config/default"
+COMMAND = ("bin/manager", "--metrics-bind-address=0", "--health-probe-bind-address=0")
+OF_LISTENERS = re.compile(r"--(metrics-[\w-]+|health-probe-bind-address)(=.*)?")
 CONFIGURATION = """\
-# To test changes of leader too, add --leader-elect; outside of a cluster the manager needs a LeaderElectionNamespace for it.
+# Where the operator gets no pod, as on macOS, remove --leader-elect.
 operators = [
-  {{ plan = "{plan}", command = "bin/manager --metrics-bind-address=0 --health-probe-bind-address=0"{account} }},
+  {{ plan = "{plan}", command = {command}{account} }},
 ]
 """
 END = """\
@@ -27,48 +42,84 @@ END = """\
 
 
 class FirstPlan(NamedTuple):
-    """The text of a plan, and the ServiceAccount of the operator as NAMESPACE/NAME if the repository has exactly one."""
+    """The texts of a plan and of its setup. `service_account` is NAMESPACE/NAME. `notes` say what the plan leaves out."""
 
     text: str
+    setup: str
+    command: Sequence[str]
     service_account: str | None
+    notes: Sequence[str]
 
     @property
     def configuration(self) -> str:
         """The lines by which `kubeproof verify` runs the plan."""
         account = f", service_account = {json.dumps(self.service_account)}" if self.service_account else ""
-        return CONFIGURATION.format(plan=PLAN, account=account)
+        return CONFIGURATION.format(plan=PLAN, command=json.dumps(shlex.join(self.command), ensure_ascii=False), account=account)
 
 
 def first_plan(folder: Path) -> FirstPlan | None:
-    """A plan that belongs into this folder; None unless config/samples has a sample of a kind in config/crd."""
-    definitions = dict(
-        _files(folder, "config/crd", lambda each: each["kind"] == "CustomResourceDefinition" and bool(_kind(each)))
-    )
-    kinds = {_kind(each) for values in definitions.values() for each in values}
-    rbac = dict(_files(folder, "config/rbac", lambda each: each["kind"] in RBAC))
+    """A plan that belongs into this folder; None unless config/samples has a sample of a kind that the repository defines."""
+    if not (folder / "config/samples").is_dir():
+        return None
+    notes: list[str] = []
+    objects = _render(folder, notes) or _gather(folder)
+    definitions = {kind: each for each in objects if (kind := _find_defined(each))}
     samples: dict[tuple[str, ...], tuple[object, Object]] = {}
-    for name, values in _files(
-        folder, "config/samples", lambda each: (each["apiVersion"].partition("/")[0], each["kind"]) in kinds
-    ):
+    for name, values in _files(folder, "config/samples", lambda each: _name_kind(each) in definitions):
         for each in values:  # samples of several versions are often the same object
-            samples.setdefault((each["kind"], _namespace(each), each["metadata"]["name"]), (each if values[1:] else name, each))
+            source = each if values[1:] else name
+            if (postponed := postpone_schedules(each)) != each:
+                notes.append(f"the schedule in {name} is postponed, so what it starts is not tested: the clock would decide")
+                source = postponed
+            samples.setdefault((each["kind"], _namespace(each), each["metadata"]["name"]), (source, each))
     if not samples:
         return None
-    objects = [*(each for values in rbac.values() for each in values), *(each for _, each in samples.values())]
-    namespaces = sorted({*map(_namespace, objects)} - EXISTING_NAMESPACES)
-    setup = [*({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": each}} for each in namespaces), *definitions, *rbac]
     sources = [source for source, _ in samples.values()]
-    steps = [
-        (verb, each) for verb, some in (("create", sources), ("delete", sources[::-1]), ("create", sources)) for each in some
-    ]
+    patches = [patch for _, each in samples.values() if (patch := _change(each, definitions[_name_kind(each)]))]
+    if not patches:
+        notes.append("no field of a sample is known to allow a change: add a `patch` step")
+    phases = (("create", sources), ("patch", patches), ("delete", sources[::-1]), ("create", sources))
+    deployment, container = _find_manager(objects)
+    setup = [each for each in objects if each is not deployment]
+    setup = [*_define_missing(setup, [each for _, each in samples.values()]), *setup]
     lines = [
-        "setup:",
-        *(f"- {json.dumps(each)}" for each in setup),
+        *(f"# Note: {note}" for note in notes),
+        f"setup: [{SETUP}]",
+        f"environment: {json.dumps(_read_environment(container, deployment))}",
         "steps:",
-        *(f"- {verb}: {json.dumps(it)}" for verb, it in steps),
+        *(f"- {verb}: {json.dumps(each)}" for verb, some in phases for each in some),
     ]
-    accounts = [f"{_namespace(each)}/{each['metadata']['name']}" for each in objects if each["kind"] == "ServiceAccount"]
-    return FirstPlan("\n".join([*lines, END]), accounts[0] if len(accounts) == 1 else None)
+    head = "# Written by `kubeproof init` from config/. Keep it current when definitions, roles or webhooks change.\n"
+    text = head + yaml.safe_dump_all(setup, sort_keys=False)
+    return FirstPlan("\n".join([*lines, END]), text, _make_command(container), _find_account(objects, deployment), notes)
+
+
+def _render(folder: Path, notes: list[str]) -> list[Object]:
+    """Return what `make deploy` applies; nothing, and a note, if that cannot be rendered."""
+    if not find_kustomization(folder / DEFAULT):
+        return []
+    try:
+        return [each.value for each in files.read_manifests([render_kustomization(str(folder / DEFAULT), Limits())], Limits())]
+    except InvalidInput as error:
+        reason = re.split("; |, or ", error.args[2])[0]
+        notes.append(f"the setup lacks the patches of {DEFAULT} ({reason})")
+        return []
+
+
+def _gather(folder: Path) -> list[Object]:
+    """Return the objects of the plain files, with the namespace that the kustomization would give to roles."""
+    wanted: dict[str, Callable[[Object], bool]] = {
+        "config/crd": lambda each: bool(_find_defined(each)),
+        "config/rbac": lambda each: each["kind"] in RBAC,
+        "config/webhook": lambda each: each["kind"] in WEBHOOKS,
+        "config/manager": lambda each: each["kind"] in ("Namespace", "Deployment"),
+    }
+    objects = [each for below, test in wanted.items() for _, values in _files(folder, below, test) for each in values]
+    namespace = next((_namespace(each) for each in objects if each["kind"] == "ServiceAccount"), "default")
+    for each in objects:
+        if each["kind"] in ("Role", "RoleBinding"):
+            each["metadata"].setdefault("namespace", namespace)
+    return objects
 
 
 def _files(folder: Path, below: str, is_wanted: Callable[[Object], bool]) -> Iterator[tuple[str, list[Object]]]:
@@ -82,11 +133,88 @@ def _files(folder: Path, below: str, is_wanted: Callable[[Object], bool]) -> Ite
             yield path.relative_to(folder).as_posix(), values
 
 
-def _kind(definition: Object) -> tuple[str, str] | None:
-    match definition:
-        case {"spec": {"group": str(group), "names": {"kind": str(kind)}}}:
+def _change(sample: Object, definition: Object) -> Object | None:
+    """Return the object of a `patch` step."""
+    for version in items(definition, "spec", "versions"):
+        schema = at(version, "schema", "openAPIV3Schema", "properties", "spec")
+        is_of_sample = at(version, "name") == sample["apiVersion"].partition("/")[2]
+        if is_of_sample and isinstance(schema, dict) and (patch := find_patch(sample.get("spec"), schema)):
+            metadata = {key: value for key, value in sample["metadata"].items() if key in ("name", "namespace")}
+            return {"apiVersion": sample["apiVersion"], "kind": sample["kind"], "metadata": metadata, **patch}
+    return None
+
+
+def _define_missing(setup: Sequence[Object], samples: Sequence[Object]) -> Iterator[Object]:
+    """Yield the namespaces that objects need, and definitions for kinds of other projects, such as cert-manager."""
+    present = {each["metadata"]["name"] for each in setup if each["kind"] == "Namespace"}
+    for name in sorted({*map(_namespace, [*setup, *samples])} - EXISTING_NAMESPACES - present):
+        yield {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+    known = {(kind.group, kind.name) for kind in KINDS} | {*map(_find_defined, setup)}
+    for (group, kind), value in {_name_kind(each): each for each in setup}.items():
+        if (group, kind) in known or "." not in group:
+            continue
+        plural = re.sub(r"(?<=s)$", "e", re.sub(r"(?<![aeiou])y$", "ie", kind.lower())) + "s"
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+        yield {
+            "apiVersion": "apiextensions.k8s.io/v1",
+            "kind": "CustomResourceDefinition",
+            "metadata": {"name": f"{plural}.{group}"},
+            "spec": {
+                "group": group,
+                "names": {"kind": kind, "plural": plural},
+                "scope": "Cluster" if kind.startswith("Cluster") else "Namespaced",
+                "versions": [{"name": value["apiVersion"].partition("/")[2], "served": True, "storage": True, "schema": schema}],
+            },
+        }
+
+
+def _find_manager(objects: Sequence[Object]) -> tuple[Object, Object]:
+    """Return the Deployment whose place the command takes, and its container. Both are empty if there is none."""
+    deployments = [each for each in objects if each["kind"] == "Deployment"]
+    pairs = [(each, container) for each in deployments for container in items(each, "spec", "template", "spec", "containers")]
+    return min(pairs, key=lambda pair: at(pair[1], "name") != "manager", default=({}, {}))
+
+
+def _make_command(container: Object) -> list[str]:
+    """Return the manager's command line, without its listeners for metrics and probes."""
+    command = [*COMMAND]
+    is_dropped = False
+    for argument in map(str, items(container, "args")):
+        if argument.startswith("-"):
+            is_dropped = bool(OF_LISTENERS.fullmatch(argument))
+        if not is_dropped:
+            command.append(argument.replace("/tmp/k8s-webhook-server/serving-certs", "{certificates}"))
+    return command
+
+
+def _read_environment(container: Object, deployment: Object) -> dict[str, str]:
+    """Return the manager's variables, as far as a plan may set them."""
+    downward = {"metadata.namespace": at(deployment, "metadata", "namespace") or "default", "metadata.name": "operator-{replica}"}
+    environment = {}
+    for variable in items(container, "env"):
+        name = str(at(variable, "name"))
+        value = downward.get(at(variable, "valueFrom", "fieldRef", "fieldPath"), at(variable, "value"))
+        if value is not None and VARIABLE.fullmatch(name) and not (LOADS_CODE.fullmatch(name) or LEAVES_CLUSTER.fullmatch(name)):
+            environment[name] = str(value)
+    return environment
+
+
+def _find_account(objects: Sequence[Object], deployment: Object) -> str | None:
+    accounts = [each for each in objects if each["kind"] == "ServiceAccount"]
+    if name := at(deployment, "spec", "template", "spec", "serviceAccountName"):
+        accounts = [each for each in accounts if each["metadata"]["name"] == name]
+    return f"{_namespace(accounts[0])}/{accounts[0]['metadata']['name']}" if len(accounts) == 1 else None
+
+
+def _find_defined(value: Object) -> tuple[str, str] | None:
+    match value:
+        case {"kind": "CustomResourceDefinition", "spec": {"group": str(group), "names": {"kind": str(kind)}}}:
             return group, kind
     return None
+
+
+def _name_kind(value: Object) -> tuple[str, str]:
+    return value["apiVersion"].rpartition("/")[0], value["kind"]
 
 
 def _namespace(value: Object) -> str:
