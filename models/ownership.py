@@ -132,10 +132,14 @@ def release(do: Action, o: Object, w: Object) -> None:
     do.remove(unchanged, ANY, o)
 
 
+def announce_removal(do: Action, o: Object) -> None:
+    do.set(event, lambda g, w: event(g, w) | (runs(g) & (w == o) & ~removed(o)))
+
+
 def remove(do: Action, o: Object) -> None:
     do.require(~orphaning(o), "has_no_finalizer")
+    announce_removal(do, o)
     do.add(removed, o)
-    do.set(event, lambda g, w: event(g, w) | (runs(g) & (w == o)))
 
 
 @ownership.action
@@ -156,6 +160,7 @@ def finish_orphaning(do: Action, w: Object) -> None:
     """The garbage collector finds no object that lists the owner, and removes the finalizer."""
     do.require(orphaning(w), "orphaning")
     do.require(forall(Object, lambda o: ~owner(o, w)), "no_references")
+    announce_removal(do, w)
     do.add(removed, w)
 
 
@@ -209,10 +214,6 @@ def dangles(o: Any, w: Any) -> Formula:
     return owner(o, w) & removed(w) & ~removed(o)
 
 
-def has_dangling(o: Any) -> Formula:
-    return exists(Object, lambda w: dangles(o, w))
-
-
 @ownership.action
 def start(do: Action, g: Client) -> None:
     """A garbage collector starts, and queues the objects that have owners."""
@@ -236,9 +237,15 @@ def observe_removal(do: Action, g: Client, w: Object) -> None:
 
 
 @ownership.action
+def enqueue(do: Action, g: Client, o: Object) -> None:
+    """A garbage collector queues an object for another reason, such as a new reference."""
+    do.add(queued, g, o)
+
+
+@ownership.action
 def dequeue(do: Action, g: Client, o: Object) -> None:
-    """A garbage collector has nothing to do for an object."""
-    do.require(~has_dangling(o), "nothing_dangles")
+    """A garbage collector has nothing to do for an object. Its cache may still have owners that are removed."""
+    do.require(forall(Object, lambda w: dangles(o, w) >> event(g, w)), "nothing_dangles")
     do.remove(queued, g, o)
 
 
@@ -310,11 +317,20 @@ ownership.needs_not("finish_orphaning.orphaning", "an owner without references c
 
 
 def is_garbage(o: Any) -> Formula:
-    return has_dangling(o) & forall(Object, lambda w: owner(o, w) >> removed(w)) & ~orphaning(o)
+    return exists(Object, lambda w: dangles(o, w)) & forall(Object, lambda w: owner(o, w) >> removed(w)) & ~orphaning(o)
 
 
 def is_due(g: Any, o: Any) -> Formula:
     return runs(g) & queued(g, o) & ~removed(o)
+
+
+def is_noticed(g: Any, o: Any, w: Any) -> Formula:
+    """The collector has observed the removal of the object's owner, so the object stays in its queue."""
+    return dangles(o, w) & ~event(g, w)
+
+
+def is_checked(g: Any, o: Any) -> Formula:
+    return unchanged(g, o) & forall(Object, lambda w: owner(o, w) >> absent(g, w)) & ~orphaning(o)
 
 
 ownership.in_use(Object, lambda o: created(o) | exists(Object, lambda w: owner(o, w)))
@@ -339,15 +355,15 @@ live.settles(
     ~exists(Object, is_garbage),
     rank=[
         those(Object, lambda o, w: owner(o, w) & ~removed(o)),
-        those(Object, lambda o, w: dangles(o, w) & ~queued(me, o)),
+        those(Object, lambda o, w: dangles(o, w) & event(me, w)),
         those(Object, lambda o, w: dangles(o, w) & ~unchanged(me, o)),
         those(Object, lambda o, w: dangles(o, w) & ~absent(me, w)),
     ],
     helpful={
-        "observe_removal": lambda g, w: (g == me) & exists(Object, lambda o: dangles(o, w) & ~queued(g, o)),
-        "get": lambda g, o: (g == me) & queued(g, o) & has_dangling(o) & ~unchanged(g, o),
-        "look_up": lambda g, w: (g == me) & exists(Object, lambda o: dangles(o, w) & queued(g, o)) & ~absent(g, w),
-        "collect": ENABLED,
+        "observe_removal": lambda g, w: (g == me) & exists(Object, lambda o: dangles(o, w) & event(g, w)),
+        "get": lambda g, o: (g == me) & exists(Object, lambda w: is_noticed(g, o, w)) & ~unchanged(g, o),
+        "look_up": lambda g, w: (g == me) & exists(Object, lambda o: is_noticed(g, o, w)) & ~absent(g, w),
+        "collect": lambda g, o, w: (g == me) & is_noticed(g, o, w) & is_checked(g, o),
     },
     source="Kubernetes, garbage collection; kubernetes#109748",
 )

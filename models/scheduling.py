@@ -9,7 +9,7 @@ One scheduler is active at a time. The API server only ensures that a pod is bou
 the capacity of the node. conditional_binding.py shows how bindings would be safe with any number of schedulers.
 
 A scheduler may try any pod, but has to try only those in its queue. A pod that fits nowhere is parked until an event may help it.
-The periodic flush of parked pods is omitted, so the theorem does not rely on it. There is no preemption.
+The periodic flush of parked pods is possible but not fair, so the theorem does not rely on it. There is no preemption.
 """
 
 from __future__ import annotations
@@ -89,6 +89,7 @@ scheduling.axiom("repels_both", forall(Pod, lambda p, q: repels(p, q) >> repels(
 bound = scheduling.relation("bound", Pod, Node)
 deleted = scheduling.relation("deleted", Pod)
 in_flight = scheduling.relation("in_flight", Pod, Node, says="a binding that may yet be applied")
+available = scheduling.relation("available", Node, says="the node exists, with all its units")
 
 # ---- schedulers
 
@@ -104,6 +105,7 @@ moved = scheduling.relation("moved", Scheduler, Pod, says="there was an event si
 # ---- initially
 
 scheduling.init("store", forall(Pod, Node, lambda p, n: ~bound(p, n) & ~in_flight(p, n) & ~deleted(p)))
+scheduling.init("nodes", forall(Node, lambda n: ~available(n)))
 scheduling.init("schedulers", forall(Scheduler, lambda s: ~active(s)))
 
 Placed = Callable[[Any, Any], Formula]
@@ -211,6 +213,13 @@ def park(do: Action, s: Scheduler, p: Pod) -> None:
 
 
 @scheduling.action
+def enqueue(do: Action, s: Scheduler, p: Pod) -> None:
+    """The scheduler queues a pod for another reason: the pod is new or has changed, or it was parked long ago."""
+    do.add(queued, s, p)
+    do.remove(parked, s, p)
+
+
+@scheduling.action
 def send_binding(do: Action, s: Scheduler, p: Pod, n: Node) -> None:
     """The scheduler requests the binding of an assumed pod. A request for a deleted pod has no effect."""
     do.require(active(s), "active")
@@ -278,6 +287,18 @@ def observe_unbound(do: Action, s: Scheduler, p: Pod) -> None:
 def delete(do: Action, p: Pod) -> None:
     """A pod is deleted."""
     do.add(deleted, p)
+
+
+@scheduling.action
+def add_node(do: Action, n: Node) -> None:
+    """A node is created."""
+    do.add(available, n)
+
+
+@scheduling.action
+def delete_node(do: Action, n: Node) -> None:
+    """A node is deleted, or loses units."""
+    do.remove(available, n)
 
 
 # ---- invariants
@@ -370,11 +391,11 @@ def is_unsent(p: Any) -> Formula:
 nobody = ~exists(Scheduler, active)
 scheduling.finite(Pod, Node)
 live = Liveness(scheduling)
-live.stop("stop", "delete", "observe_node_deletion", "forget", "reject_binding")
+live.stop("stop", "delete", "add_node", "delete_node", "observe_node_deletion", "forget", "reject_binding")
 live.calms("lose_binding", lambda p: ~is_pending(p), "requests for pending pods are no longer lost")
 live.calms("assume", lambda p: ~deleted(p), "the watch delivers each deletion")
 live.fair("start")
-live.fair("observe_node", "s n", only=lambda s, n: active(s) & ~sees_node(s, n))
+live.fair("observe_node", "s n", only=lambda s, n: active(s) & available(n) & ~sees_node(s, n))
 live.fair("observe_deletion", "s p", only=lambda s, p: active(s) & counts_pod(s, p))
 live.fair("assume", "s p", only=lambda s, p: queued(s, p))
 live.fair("park", "s p", only=lambda s: active(s))
@@ -399,15 +420,15 @@ way = live.every("division", Division)
 
 
 def is_waiting(p: Any) -> Formula:
-    return ~deleted(p) & ~counts_pod(me, p) & can_place(me, p, there, way)
+    return ~deleted(p) & ~counts_pod(me, p) & available(there) & can_place(me, p, there, way)
 
 
 live.settles(
     "a_pod_that_fits_is_bound",
     "In the end no pod is pending that fits on a node with the pods that are bound.",
-    is_pending(it) >> ~suits(lambda q, m: bound(q, m) & ~deleted(q), it, there, way),
+    (is_pending(it) & available(there)) >> ~suits(lambda q, m: bound(q, m) & ~deleted(q), it, there, way),
     rank=[
-        those(Node, lambda n: ~sees_node(me, n)),
+        those(Node, lambda n: available(n) & ~sees_node(me, n)),
         those(Pod, lambda p: deleted(p) & counts_pod(me, p)),
         those(Pod, lambda p: ~deleted(p) & ~counts_pod(me, p)),
         those(Pod, lambda p: ~is_bound(p)),
@@ -456,7 +477,7 @@ scheduling.sometimes(
 scheduling.admits(
     "bound_after_a_crash",
     "A scheduler crashes before it sends a binding, and the next one binds the pod.",
-    Script(("start", "observe_node", "assume", "stop", "start", *place(1, 0), "bind"), one, full),
+    Script(("add_node", "start", "observe_node", "assume", "stop", "start", *place(1, 0), "bind"), one, full),
     "a_pod_that_fits_is_bound",
 )
 
@@ -533,7 +554,7 @@ scheduling.never(
     "A node appears between the rejection of a pod and its parking, and the pod is never woken up.",
     breaks="a_pod_that_fits_is_bound",
     forgets=["observe_node.moved"],
-    script=Script(("start", "reject_pod", "observe_node", "park"), {**one, "pod": 1}),
+    script=Script(("start", "reject_pod", "add_node", "observe_node", "park"), {**one, "pod": 1}),
 )
 scheduling.never(
     "kubernetes_55587",
@@ -541,6 +562,9 @@ scheduling.never(
     breaks="a_pod_that_fits_is_bound",
     forgets=["observe_deletion.counts"],
     script=Script(
-        ("start", *place(0, 0), "bind", ("delete", {"p": 0}), "observe_deletion"), one, full, cycle=["observe_deletion"]
+        ("add_node", "start", *place(0, 0), "bind", ("delete", {"p": 0}), "observe_deletion"),
+        one,
+        full,
+        cycle=["observe_deletion"],
     ),
 )

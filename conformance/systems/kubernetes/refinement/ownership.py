@@ -2,12 +2,20 @@
 
 What a client has read is explained when its deletion arrives. The deletion names the version that was read, so the object has
 not changed since. An owner that was absent when the garbage collector looked it up is absent for good.
+
+The local state of an explored garbage collector determines its work queue, and the removals that it has yet to observe. Its
+watches have every later write among their pending events, so that state implies the stored objects, too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import json
+from collections.abc import Iterator, Mapping, Sequence, Set
+from typing import Any, NamedTuple
 
+from kubeproof.conformance.explore.system import Transition
+from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
+from kubeproof.conformance.systems.kubernetes.model.programs import Program, Suspended
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -17,14 +25,17 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Explained, Partly, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.impl.client.view import key_of
+from kubeproof.impl.controllers.garbage_collector import Item
 from kubeproof.models import ownership as spec
 
 COLLECTOR = "generic-garbage-collector"
 REPLICA_SETS = "replicaset-controller"
 """It deletes pods by their version. Other controllers do not, and count as users."""
 CLIENT = "client"
+STOPPED: Tuples = {spec.runs: (), spec.event: (), spec.queued: ()}
 
 
 class Ownership(OfStore):
@@ -50,6 +61,86 @@ class Ownership(OfStore):
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         return _referred(write) if write.new else _removed(write, self._before[uid(write.value)])
+
+    def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:
+        return [] if any(map(self.covers, programs)) else ["a garbage collector"]
+
+    def covers(self, program: Program) -> bool:
+        return isinstance(program, Manager) and program.controller_names == [COLLECTOR]
+
+    def explain_other(self, taken: Transition) -> Explained:
+        """The step of a garbage collector."""
+        _, before, _, (after, *_) = taken
+        old, new = _read_collector(before), _read_collector(after)
+        client = {"g": CLIENT}
+        if new is None:
+            return STUTTER if old is None else Explained.of({spec.runs: [CLIENT]}, [("crash", client)], STOPPED)
+        if old is None:
+            proposals = [("start", client)]
+            known = STOPPED
+            queued: Set[str] = set()
+        else:
+            proposals = [("observe_removal", client | {"w": each}) for each in sorted(old.removals - new.removals)]
+            # A removal is among the events from the write on, which is a step of the API server.
+            known = _describe_collector(new._replace(removals=old.removals | new.removals, queued=old.queued))
+            queued = old.queued & new.owners.keys()
+        proposals += [("enqueue", client | {"o": each}) for each in sorted(new.queued - queued)]
+        proposals += [("dequeue", client | {"o": each}) for each in sorted(queued - new.queued)]
+        return Explained.of({**known, **_describe_store(new)}, proposals, _describe_collector(new))
+
+
+class _Collector(NamedTuple):
+    """The owners of each stored object, the removals that a collector has yet to observe, and the stored objects in its queue."""
+
+    owners: Mapping[str, Set[str]]
+    removals: Set[str]
+    queued: Set[str]
+
+
+def _read_collector(state: Any) -> _Collector | None:
+    """Return None if it does not run. An object counts as queued during its sync, and while a new reference is on its way."""
+    managing: Managing = state.before if isinstance(state, Suspended) else state
+    if managing.workers is None:
+        return None
+    cache = [(resource.everywhere, json.loads(text)) for resource, objects in managing.workers.view for _, text in objects]
+    stored = {(path, key_of(value)): value for path, value in cache}
+    removals = set()
+    for event in (event for events in managing.pending for event in events):
+        value = json.loads(event.text)
+        if event.type == "DELETED":
+            del stored[event.path, key_of(value)]
+            removals.add(uid(value))
+        elif event.type != "ERROR":
+            stored[event.path, key_of(value)] = value
+    cached_owners = {uid(value): _list_owners(value) for _, value in cache}
+    stored_owners = {uid(value): _list_owners(value) for value in stored.values()}
+    (worker,) = managing.workers.workers
+    keys = [*worker.queue.due, *(key for key, _ in worker.queue.waiting)]
+    places = {(key.resource.everywhere, key.key) for key in keys if isinstance(key, Item)}
+    queued = {uid(stored[place]) for place in places & stored.keys()}
+    upcoming = {each for each, listed in stored_owners.items() if listed - cached_owners.get(each, set())}
+    return _Collector(stored_owners, removals, queued | upcoming)
+
+
+def _list_owners(value: Object) -> set[str]:
+    return {owner["uid"] for owner in owners(value)}
+
+
+def _describe_collector(collector: _Collector) -> Tuples:
+    return {
+        spec.runs: [CLIENT],
+        spec.event: [(CLIENT, each) for each in collector.removals],
+        Partly(spec.queued): [(CLIENT, each, each in collector.queued) for each in collector.owners],
+    }
+
+
+def _describe_store(collector: _Collector) -> Tuples:
+    """A collector watches the kinds of all owners, so an owner that it does not know is removed."""
+    objects = {*collector.owners}.union(*collector.owners.values())
+    return {
+        Partly(spec.removed): [(each, each not in collector.owners) for each in objects],
+        **{Partly(spec.owner, each): [(each, owner, True) for owner in listed] for each, listed in collector.owners.items()},
+    }
 
 
 def _referred(write: Write) -> Iterator[Proposal]:

@@ -1,15 +1,18 @@
 """The steps of schedulers and API servers, in the terms of models/scheduling.py.
 
-Known of a scheduler: the pods and nodes in its cache, and the pods that may be bound. Known of the API servers: which pods are
-bound or deleted. A request is answered within the step in which it is sent, so none is in flight when a scheduler starts, and
-its sender knows what the answer says. Of the resources only CPUs are compared.
+Known of a scheduler: the pods and nodes in its cache, the pods that may be bound, and which of the others are queued or parked.
+Known of the API servers: which pods are bound or deleted, and which nodes exist. A request is answered within the step in which
+it is sent, so none is in flight when a scheduler starts, and its sender knows what the answer says.
+
+Of the resources only CPUs are compared. A node goes by its name, and its units are the most that it ever has.
 """
 
 from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import product
 from typing import Any, NamedTuple
 
@@ -35,19 +38,22 @@ from kubeproof.models.logic.formulas import Symbol
 UNIT = 5 * 10**8
 """Half a CPU, in nanos: no pod of the explored clusters requests less."""
 UNITS_MAX = 6
+WAKING = ("observe_node", "forget", "observe_deletion")
+"""These actions queue all parked pods."""
 
 
 class Share(NamedTuple):
-    """The units of a node from `first` to `end`, if the node has so many."""
+    """The units of a node from `first` to `end`."""
 
     node: str
     first: int
     end: int
-    exists: bool
 
 
+NO_SHARE = Share("", 0, 0)
+"""It belongs to no node."""
 Division = tuple[tuple[str, Share], ...]
-"""The share of each pod."""
+"""The share of each pod that has one."""
 
 
 class Pod(NamedTuple):
@@ -57,10 +63,18 @@ class Pod(NamedTuple):
     node: str
 
 
+class _Queue(NamedTuple):
+    """The pods for which a scheduler has yet to find a node, and those of them that it has queued or parked."""
+
+    waiting: set[str]
+    queued: set[str]
+    parked: set[str]
+
+
 class Schedulers(OfStore):
     """The pods as they are stored, and as each scheduler counts them. A scheduler has the number of its component."""
 
-    specification, kinds = spec.scheduling, ("pods",)
+    specification, kinds = spec.scheduling, ("pods", "nodes")
 
     def lacks(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
@@ -75,24 +89,36 @@ class Schedulers(OfStore):
         return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []
 
     def fixed(self) -> Elements:
-        nodes = {*map(fields.name, self.versions("nodes"))}
-        shares = [Share(*each) for each in product(nodes, range(UNITS_MAX), range(UNITS_MAX + 1), (True, False))]
-        pods, units = [*map(fields.uid, self.versions("pods"))], [*product(nodes, range(UNITS_MAX))]
-        return {spec.Pod: pods, spec.Node: [*nodes], spec.Unit: units, spec.Share: shares}
+        """There is a division for each way to put some of the pods on nodes, so "it fits nowhere" covers all of them."""
+        nodes = [*self._sizes]
+        shares = [Share(*each) for each in product(nodes, range(UNITS_MAX + 1), range(UNITS_MAX + 1))]
+        placements = product([*nodes, ""], repeat=len(self._requests))
+        divisions = [self._divide(dict(zip(self._requests, each, strict=True)), self._sizes) for each in placements]
+        return {
+            spec.Pod: [*self._requests],
+            spec.Node: nodes,
+            spec.Unit: [*product(nodes, range(UNITS_MAX))],
+            spec.Share: [NO_SHARE, *shares],
+            spec.Division: divisions,
+        }
 
     def rigid(self, elements: Elements) -> Tuples:
         pods, shares = self.versions("pods"), elements[spec.Share]
         return {
             spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
             spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
-            spec.node: [(share, share.node if share.exists else None) for share in shares],
-            spec.share: [(division, *pair) for division in elements[spec.Division] for pair in division],
+            spec.node: [(share, share.node) for share in shares],
+            spec.share: [
+                (each, pod, dict(each).get(pod, NO_SHARE)) for each in elements[spec.Division] for pod in self._requests
+            ],
         }
 
     def state(self) -> Tuples:
+        pods = self.latest("pods")
         return {
-            spec.bound: [(pod, node) for pod, write in self.last.items() if (node := fields.node_of(write.value))],
-            spec.deleted: [pod for pod, write in self.last.items() if _is_withdrawn(write.new)],
+            spec.available: [fields.name(write.value) for write in self.latest("nodes").values() if self._is_whole(write.new)],
+            spec.bound: [(pod, node) for pod, write in pods.items() if (node := fields.node_of(write.value))],
+            spec.deleted: [pod for pod, write in pods.items() if _is_withdrawn(write.new)],
         }
 
     def take(self, writes: Iterable[Write], step: Served) -> Explained:
@@ -101,7 +127,10 @@ class Schedulers(OfStore):
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         pod, node = fields.uid(write.value), fields.node_of(write.new)
-        if _is_withdrawn(write.new):
+        if write.kind == "nodes":
+            if self._is_whole(write.new) != self._is_whole(write.old):
+                yield "add_node" if self._is_whole(write.new) else "delete_node", {"n": fields.name(write.value)}
+        elif _is_withdrawn(write.new):
             if write.creates or not _is_withdrawn(write.old):
                 yield "delete", {"p": pod}
         elif write.old and fields.node_of(write.old) != node:
@@ -114,7 +143,9 @@ class Schedulers(OfStore):
         """The step of a scheduler."""
         scheduler, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
-        known, was, is_ = _known(scheduler, before), _at_rest(before), _at_rest(after)
+        was, is_ = _at_rest(before), _at_rest(after)
+        old, new = self._read_queue(was), self._read_queue(is_)
+        known = _known(scheduler, before, old)
         given = {*_remembered(before), *_facts(body)}
         claims = {*_remembered(after), *(fact for each in sends for fact in _facts(each.body))}
         if (binding := _sent(before)) and _is_error(body):
@@ -123,16 +154,76 @@ class Schedulers(OfStore):
             known[Partly(spec.in_flight, looked)] = ()
             if _is_error(body):
                 given.add((spec.deleted, (looked,)))
-        division = _divide(is_.scheduler.cache) if isinstance(is_, Scheduling) else ()
+        division = self._divide_cache(is_.scheduler.cache) if isinstance(is_, Scheduling) else ()
         if not isinstance(was, Scheduling) and isinstance(is_, Scheduling):
             listed = {pod.uid: pod.node_name for pod in is_.scheduler.cache.pods}
-            known |= {spec.in_flight: (), spec.bound: listed.items(), Partly(spec.deleted): [(pod, False) for pod in listed]}
-        proposals = _of_scheduler(was, is_, before, cause, after, division)
+            present = [(pod, False) for pod in (*listed, *new.waiting)]
+            known |= {spec.in_flight: (), spec.bound: listed.items(), Partly(spec.deleted): present}
+        proposals = [*_of_scheduler(was, is_, before, cause, after, division)]
+        proposals += _explain_queue(old, new, proposals)
         calls = [(action, {"s": scheduler} | arguments) for action, arguments in proposals]
-        return Explained.of(known, calls, _known(scheduler, after))._replace(given=frozenset(given), claims=frozenset(claims))
+        explained = Explained.of(known, calls, _known(scheduler, after, new))
+        return explained._replace(given=frozenset(given), claims=frozenset(claims))
+
+    @cached_property
+    def _requests(self) -> dict[str, int]:
+        """The units that each pod requests."""
+        containers = {fields.uid(pod): pod["spec"]["containers"] for pod in self.versions("pods")}
+        return {
+            pod: sum(_units(fields.at(each, "resources", "requests") or {}) for each in some) for pod, some in containers.items()
+        }
+
+    @cached_property
+    def _sizes(self) -> dict[str, int]:
+        """The most units that each node ever has."""
+        return {fields.name(node): _measure(node) for node in sorted(self.versions("nodes"), key=_measure)}
+
+    def _is_whole(self, node: Mapping[str, Any] | None) -> bool:
+        """Whether a node exists, with all the units that it ever has."""
+        return node is not None and _measure(node) == self._sizes[node["metadata"]["name"]]
+
+    def _read_queue(self, state: Scheduling | str) -> _Queue:
+        """Return a scheduler's queue. A pod may be parked for the units that a node lacks for now; then it counts as queued."""
+        if not isinstance(state, Scheduling):
+            return _Queue(set(), set(), set())
+        scheduler = state.scheduler
+        waiting = {pod.uid for pod in scheduler.pods if not pod.node_name and not pod.is_terminating}
+        waiting -= {pod.uid for pod in scheduler.cache.pods}
+        kept = {each.pod.uid for place in scheduler.queue for each in place} & waiting
+        parked = set()
+        if all(self._is_whole(node.object) for node in scheduler.cache.nodes):
+            parked = {each.pod.uid for each in scheduler.queue.rejected} & waiting
+        return _Queue(waiting, kept - parked, parked)
+
+    def _divide_cache(self, cache: CacheState) -> Division:
+        """Divide the nodes as they are cached. A deleted one keeps its pods."""
+        sizes = self._sizes | {node.name: _measure(node.object) for node in cache.nodes}
+        return self._divide({pod.uid: pod.node_name for pod in cache.pods}, sizes)
+
+    def _divide(self, nodes: Mapping[str, str], sizes: Mapping[str, int]) -> Division:
+        """Give each pod units of its node, one pod after the other, if so many are left."""
+        used: Counter[str] = Counter()
+        division = []
+        for pod, node in sorted(nodes.items()):
+            share = Share(node, used[node], used[node] + self._requests[pod])
+            if node in sizes and share.end <= sizes[node]:
+                used[node] = share.end
+                division.append((pod, share))
+        return tuple(division)
 
 
-def _known(scheduler: int, state: Any) -> dict[Symbol | Partly, Iterable[Any]]:
+def _explain_queue(old: _Queue, new: _Queue, earlier: Sequence[Proposal]) -> list[Proposal]:
+    """Return what happens to the queue after the other actions of a step. A pod that an event leaves parked must fit nowhere."""
+    actions = {action for action, _ in earlier}
+    queued = set() if "start" in actions else new.queued - old.queued
+    parked = new.parked - old.parked if actions.isdisjoint(WAKING) else new.parked
+    return [
+        *[("enqueue", {"p": pod}) for pod in sorted(queued)],
+        *[(action, {"p": pod}) for pod in sorted(parked) for action in ("reject_pod", "park")],
+    ]
+
+
+def _known(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | Partly, Iterable[Any]]:
     """What the local state of a scheduler determines."""
     scheduling = _at_rest(state)
     if not isinstance(scheduling, Scheduling):
@@ -143,6 +234,8 @@ def _known(scheduler: int, state: Any) -> dict[Symbol | Partly, Iterable[Any]]:
         Partly(spec.counts, scheduler): [(scheduler, pod.uid, pod.node_name, True) for pod in cache.pods],
         Partly(spec.sees_node, scheduler): [(scheduler, node.name, True) for node in cache.nodes],
         Partly(spec.maybe_bound, scheduler): [(scheduler, pod, True) for pod in _maybe_bound(state)],
+        Partly(spec.queued): [(scheduler, pod, pod in queue.queued) for pod in queue.waiting],
+        Partly(spec.parked): [(scheduler, pod, pod in queue.parked) for pod in queue.waiting],
     }
 
 
@@ -262,16 +355,8 @@ def _is_withdrawn(pod: Object | None) -> bool:
     return fields.is_deleted(pod) and not fields.node_of(pod)
 
 
-def _divide(cache: CacheState) -> Division:
-    """Give each pod units of its node, one pod after the other."""
-    sizes = {node.name: _units(node.status["allocatable"]) for node in cache.nodes}
-    used: Counter[str] = Counter()
-    division = []
-    for pod in cache.pods:
-        node, first = pod.node_name, used[pod.node_name]
-        used[node] += sum(_units(each.get("resources", {}).get("requests", {})) for each in pod.spec["containers"])
-        division.append((pod.uid, Share(node, first, used[node], node not in sizes or used[node] <= sizes[node])))
-    return tuple(division)
+def _measure(node: Mapping[str, Any]) -> int:
+    return _units(node["status"]["allocatable"])
 
 
 def _units(amounts: Any) -> int:
