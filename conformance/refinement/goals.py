@@ -20,19 +20,20 @@ from kubeproof.conformance.explore.fairness import Marks
 from kubeproof.conformance.explore.liveness import Lasso
 from kubeproof.conformance.explore.state_graph import Runs, StateGraph
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.refinement.mapped_graph import MappedGraph, Truth
+from kubeproof.conformance.refinement.mapped_graph import MappedGraph, Truth, WhollyMappedGraph
 from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.refinement.whole import StateMapping
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.evaluator import UNKNOWN
 from kubeproof.models.logic.formulas import Formula, Real, Variable, conjunction, name_of
 from kubeproof.models.logic.rewriting import closed, free_variables
-from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.theorems import Shape, Theorem
 
 VACUOUS = "vacuous: its goal is missed in no state"
 NEVER_CALM = "vacuous: in no fair run that misses its goal at first do its faults stop and its assumptions hold"
 
 Values = Mapping[Variable, Any]
+Mapped = MappedGraph | WhollyMappedGraph
 
 
 class Outcome(NamedTuple):
@@ -42,19 +43,31 @@ class Outcome(NamedTuple):
     unchecked: str = ""
 
 
-def list_theorems(specification: Specification) -> dict[str, Theorem]:
-    """Return the theorems whose goals are checked, by their ids in a result. The others only support proofs."""
-    return {f"{specification.name}.{name}": theorem for name, theorem in specification.theorems.items() if theorem.source}
+def list_theorems(mapping: RefinementMap | StateMapping) -> dict[str, Theorem]:
+    """Return the theorems whose goals are checked, by their ids in a result.
+
+    A shipped theorem without a source only supports proofs. A user's needs none, but its goal must not name a chosen element.
+    """
+    theorems = {}
+    for name, theorem in mapping.specification.theorems.items():
+        is_about_states = free_variables(theorem.when & theorem.goal).isdisjoint(theorem.chosen)
+        if theorem.source or (isinstance(mapping, StateMapping) and is_about_states):
+            theorems[f"{mapping.specification.name}.{name}"] = theorem
+    return theorems
 
 
-def check_goals(mapping: RefinementMap, model: Model, graph: StateGraph, limits: Limits) -> dict[str, Outcome]:
+def check_goals(mapping: RefinementMap | StateMapping, model: Model, graph: StateGraph, limits: Limits) -> dict[str, Outcome]:
     """Check each theorem of a mapping's specification. Raises LimitReached."""
-    mapped = MappedGraph(mapping.specification, mapping.read(model, graph.steps), graph)
-    theorems = list_theorems(mapping.specification)
+    mapped: Mapped
+    if isinstance(mapping, StateMapping):
+        mapped = WhollyMappedGraph(mapping, graph, limits)
+    else:
+        mapped = MappedGraph(mapping.specification, mapping.read(model, graph.steps), graph)
+    theorems = list_theorems(mapping)
     return {id_: _check_theorem(theorem, model, mapped, limits) for id_, theorem in theorems.items()}
 
 
-def _check_theorem(theorem: Theorem, model: Model, mapped: MappedGraph, limits: Limits) -> Outcome:
+def _check_theorem(theorem: Theorem, model: Model, mapped: Mapped, limits: Limits) -> Outcome:
     """Check a theorem for each value of its variables. It is vacuous only if it is so for all."""
     goal = theorem.goal
     # A number, such as a bound in an assumption, cannot be enumerated. It stays unknown.
@@ -88,7 +101,7 @@ def _list_assumed(theorem: Theorem) -> Iterator[Formula]:
     yield from (each.guard.formula for each in theorem.assumptions.calm.values())
 
 
-def _check_instance(theorem: Theorem, goal: Formula, values: Values, model: Model, mapped: MappedGraph) -> Outcome:
+def _check_instance(theorem: Theorem, goal: Formula, values: Values, model: Model, mapped: Mapped) -> Outcome:
     graph = mapped.graph
     missed = ~mapped.evaluate(goal, values)
     waits = missed & mapped.evaluate(theorem.when, values)

@@ -16,7 +16,9 @@ from kubeproof.conformance.explore.fairness import Marks
 from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.refinement.judge import Abstract, Judge, Known, has_ghosts
 from kubeproof.conformance.refinement.maps import Reading
-from kubeproof.conformance.refinement.once import Alike
+from kubeproof.conformance.refinement.once import Alike, Once
+from kubeproof.conformance.refinement.whole import Explainer, StateMapping
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.evaluator import evaluate
 from kubeproof.models.logic.formulas import Formula, Sort, Variable
 from kubeproof.models.logic.rewriting import free_variables, symbols_of
@@ -87,7 +89,7 @@ class MappedGraph:
         """Return the states that differ in these symbols, and for each state of the graph which of them it is."""
         if symbols not in self._projections:
             alike = Alike[Known]()
-            narrow = alike.once(lambda known: known.within(symbols))
+            narrow: Once[Known, Known] = alike.once(lambda known: known.within(symbols))
             numbers: dict[tuple[_Part, ...], int] = {}
             keys = (tuple([_Part(narrow(known), elements) for known, elements in parts]) for parts in self._states)
             which = [numbers.setdefault(key, len(numbers)) for key in keys]
@@ -123,7 +125,41 @@ class MappedGraph:
         """Return for each edge whether it has some of these actions, and no others."""
         of_steps = [{call.action for call in step.calls} if step else set() for step in self._steps]
         of_edges = [set[str]().union(*(of_steps[number] for number in edge.steps)) for edge in self.graph.edges]
-        return np.array([bool(names) and names.issubset(actions) for names in of_edges], np.bool_)
+        return _mark_only(of_edges, actions)
+
+
+class WhollyMappedGraph:
+    """The same for a mapping of whole states, all of whose steps are explained. It finds actions, but not their arguments."""
+
+    def __init__(self, mapping: StateMapping, graph: StateGraph, limits: Limits) -> None:
+        self.graph = graph
+        self._states = [*map(mapping.abstract, graph.states)]
+        self.universes = self._states[0].universes
+        explainer = Explainer(mapping.specification, limits)
+        self._actions = [
+            set[str]() if edge.dropped else {*(explainer.explain(self._states[edge.source], self._states[edge.target]) or ())}
+            for edge in graph.edges
+        ]
+
+    def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
+        """Evaluate a formula in each state."""
+        if any(values[variable] is None for variable in free_variables(formula)):
+            return Truth.of([None] * len(self._states))
+        return Truth.of([evaluate(formula, state, values) for state in self._states])
+
+    def evaluate_calm(self, assumptions: Assumptions, _values: Mapping[Variable, Any]) -> Truth:
+        """Return for each edge whether it may recur forever. That is unknown for an action with a calm guard."""
+        has_no_fault = np.array([names.isdisjoint(assumptions.faults) for names in self._actions], np.bool_)
+        has_no_guard = np.array([names.isdisjoint(assumptions.calm) for names in self._actions], np.bool_)
+        return Truth(has_no_fault & has_no_guard, has_no_fault)
+
+    def mark_only(self, actions: Collection[str]) -> Marks:
+        """Return for each edge whether it has some of these actions, and no others."""
+        return _mark_only(self._actions, actions)
+
+
+def _mark_only(of_edges: Iterable[set[str]], actions: Collection[str]) -> Marks:
+    return np.array([bool(names) and names.issubset(actions) for names in of_edges], np.bool_)
 
 
 def _conjoin(results: Iterable[bool | None]) -> bool | None:

@@ -53,7 +53,7 @@ class Comparison:
 def compare(mapping: StateMapping, model: Model, limits: Limits) -> Comparison:
     """Check the first state, and all steps within the bounds, breadth first. Raises LimitReached."""
     spec = mapping.specification
-    explainer = _Explainer(spec, limits)
+    explainer = Explainer(spec, limits)
     found = Comparison(actions=Counter(dict.fromkeys(spec.actions, 0)))
     first = first_state(model)
     found.problem = _check_start(spec, mapping.abstract(first))
@@ -94,7 +94,7 @@ def _trace_back(parents: dict[GlobalState, tuple[GlobalState, ModelAction] | Non
     return way[::-1]
 
 
-class _Explainer:
+class Explainer:
     """Finds the actions that lead from one state of the specification to another."""
 
     def __init__(self, spec: Specification, limits: Limits) -> None:

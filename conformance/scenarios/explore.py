@@ -27,7 +27,8 @@ from kubeproof.conformance.nodes.catalogue import is_program
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.proofs.custom_file import names_file
 from kubeproof.conformance.refinement.goals import list_theorems
-from kubeproof.conformance.refinement.whole import compare
+from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.refinement.whole import StateMapping, compare
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, steps_text
@@ -151,8 +152,10 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             found.violate(violation.property, message_of(model, violation))
         judge(found, exploration, limits)
         for mapping in mappings:
-            _compare(found, name, scenario, model, mapping, limits)
-        _check_goals(found, name, scenario, [each for each in specs if each not in mappings], exploration, limits)
+            _compare(found, name, scenario, exploration, mapping, limits)
+        if found.details["complete"]:
+            refined = [map_for(spec, model) for spec in specs if spec not in mappings and spec in found.properties]
+            _check_goals(found, name, scenario, refined, exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
             found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
     except NotShown as violated:
@@ -317,12 +320,15 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
     return judge
 
 
-def _compare(found: Findings, name: str, scenario: Scenario, model: Model, file: str, limits: Limits) -> None:
+def _compare(found: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
     """Check a model that holds so far against the specification of a user's mapping."""
     if found.verdict is not Verdict.HOLDS:
         return
+    model = search.model
     with import_mapping(file) as mapping:
         compared = compare(mapping, model, limits)
+        if not compared.problem:
+            _check_goals(found, name, scenario, [mapping], search, limits)
     spec = mapping.specification.name
     found.details["refines"] = {**cast(dict[str, object], found.details.get("refines", {})), file: compared.details()}
     if compared.problem:
@@ -333,32 +339,38 @@ def _compare(found: Findings, name: str, scenario: Scenario, model: Model, file:
         found.properties[file] = Verdict.VIOLATED
     elif any(compared.actions.values()):
         found.properties[file] = Verdict.HOLDS
-    else:
+    elif found.verdict is Verdict.HOLDS:
         found.verdict, found.message = Verdict.UNKNOWN, f"{file} maps all states to the same one, so {spec} binds no step"
 
 
 def _check_goals(
-    found: Findings, name: str, scenario: Scenario, specs: Iterable[str], exploration: Search, limits: Limits
+    found: Findings,
+    name: str,
+    scenario: Scenario,
+    mappings: Sequence[RefinementMap | StateMapping],
+    search: Search,
+    limits: Limits,
 ) -> None:
-    """Check the theorems of the specifications against which all steps of a complete search were checked.
+    """Check the theorems of specifications against which all steps of a complete search were checked.
 
     A run that misses a goal says more than a rejected step or another number of states, so it becomes the verdict.
     """
-    model = exploration.model
-    mappings = {spec: map_for(spec, model) for spec in specs if found.details["complete"] and spec in found.properties}
-    outcomes = check_theorems([*mappings.values()], model, exploration.statistics.distinct, exploration.taken_steps(), limits)
-    for spec, mapping in mappings.items():
-        for id_, theorem in list_theorems(mapping.specification).items():
+    outcomes = check_theorems(mappings, search.model, search.statistics.distinct, search.taken_steps(), limits)
+    for mapping in mappings:
+        for id_, theorem in list_theorems(mapping).items():
             lasso, unchecked = outcomes[id_]
             if unchecked:
                 found.not_judged[id_] = unchecked
                 continue
             found.properties[id_] = Verdict.HOLDS if lasso is None else Verdict.VIOLATED
-            if lasso is not None and found.broken not in outcomes:
-                violation = Violation(id_, theorem.sentence, *lasso, is_safety=False, needs_all_steps=True, refines=(spec,))
-                ending = "a fair loop follows" if lasso.loop else "no step has to follow"
-                found.details |= evidence(name, scenario, model, violation)
-                found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(lasso.way))}: {ending}.")
+            if lasso is None or found.broken in outcomes:
+                continue
+            violation = Violation(id_, theorem.sentence, lasso.way, lasso.loop, False, True, (mapping.specification.name,))
+            found.details |= evidence(name, scenario, search.model, violation)
+            if isinstance(mapping, StateMapping):
+                del found.details["replay"]  # A replay imports no mapping, so it would not find this.
+            ending = "a fair loop follows" if lasso.loop else "no step has to follow"
+            found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(lasso.way))}: {ending}.")
 
 
 def _figures(exploration: Search) -> dict[str, object]:

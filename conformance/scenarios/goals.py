@@ -9,6 +9,7 @@ from kubeproof.conformance.explore.state_graph import StateGraph, TooLarge
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.refinement.goals import Outcome, check_goals, list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.refinement.whole import StateMapping
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.limits import Limits
 
@@ -18,14 +19,14 @@ TOO_LARGE = f"fair runs are searched among at most {STATES_MAX:,} states: explor
 
 
 def check_theorems(
-    mappings: Sequence[RefinementMap], model: Model, states: int, taken: Iterable[Transition], limits: Limits
+    mappings: Sequence[RefinementMap | StateMapping], model: Model, states: int, taken: Iterable[Transition], limits: Limits
 ) -> dict[str, Outcome]:
     """Check all theorems after a complete search, which has found so many states and has `taken` these steps."""
     outcomes: dict[str, Outcome] = {}
-    applicable = []
+    applicable: list[RefinementMap | StateMapping] = []
     for mapping in mappings:
-        theorems = list_theorems(mapping.specification)
-        if theorems and (lacking := mapping.lacks_for_goals(model)):
+        theorems = list_theorems(mapping)
+        if theorems and isinstance(mapping, RefinementMap) and (lacking := mapping.lacks_for_goals(model)):
             outcomes |= dict.fromkeys(theorems, Outcome(unchecked=f"it needs {' and '.join(lacking)}"))
         elif theorems:
             outcomes |= dict.fromkeys(theorems, Outcome(unchecked=TOO_LARGE))

@@ -158,7 +158,7 @@ def _explored(header: Header, limits: Limits, node: str | None, own: OwnModel | 
         recorded.write(comparison, header.source, scenario, model, way)
         last = comparison.line
         comparison.end()
-        misses = (misses_goal(map_for(name, model), model, way, limits) for name in scenario.refines)
+        misses = (misses_goal(map_for(name, model), model, [*way], limits) for name in scenario.refines)
         if not reproduced.violates(model, way, limits) and not any(misses):
             raise Different(last, "property", "a violation after this step", "none")
 

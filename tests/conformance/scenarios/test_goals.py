@@ -4,6 +4,7 @@ import json
 from importlib import import_module
 from pathlib import Path
 
+import kubeproof
 from kubeproof.conformance.refinement.goals import VACUOUS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -68,3 +69,62 @@ def test_a_goal_of_a_large_model_is_not_checked(monkeypatch):
 def test_a_controller_without_expectations_does_not_refine_the_specification():
     result = explore_cluster("replica-set-crash", "own_writes_not_awaited")
     assert "expects" in result.details["refines"]["replica_set"]["refused_by"]
+
+
+WORKER = '''
+from kubeproof import Event, Model, Property, Step
+from kubeproof.models.logic import ENABLED, Action, Element, Liveness, Specification, those
+
+class Job(Element):
+    """A piece of work."""
+
+jobs = Specification("jobs", "A job gets done.", (Job,), ({"job": 1},))
+waits = jobs.relation("waits")
+jobs.init("idle", ~waits())
+
+@jobs.action
+def submit(do: Action):
+    """A user submits the job."""
+    do.add(waits)
+
+@jobs.action
+def work(do: Action):
+    """The worker does it."""
+    do.require(waits(), "waits")
+    do.remove(waits)
+
+live = Liveness(jobs)
+live.stop("submit")
+live.fair("work")
+live.settles("all_done", "The job gets done.", ~waits(), rank=[those(waits())], helpful={"work": ENABLED})
+
+class Worker:
+    def __init__(self, wakes):
+        self.wakes = wakes
+
+    def initial(self):
+        return ["idle"]
+
+    def events(self, component, state):
+        return [Event("submit"), *([Event("work")] if state == "queued" else [])]
+
+    def step(self, component, state, event):
+        return Step("idle" if event.name == "work" else "queued" if self.wakes else "asleep")
+
+    def receive(self, component, state, message):
+        return None
+
+def model(wakes: bool = True):
+    return Model(Worker(wakes), ("worker",), always=(Property("known", "The state has a name.", bool),))
+
+def mapping(components, messages):
+    return {Job: [0], waits: components[0] != "idle"}
+'''
+
+
+def test_the_theorem_of_a_user_binds_the_model(tmp_path):
+    path = tmp_path / "worker.py"
+    path.write_text(WORKER)
+    kubeproof.explore(path, refines=[path]).require("jobs.all_done")
+    result = kubeproof.explore(path, refines=[path], wakes=False)
+    assert (result.verdict, result.property) == ("violated", "jobs.all_done")

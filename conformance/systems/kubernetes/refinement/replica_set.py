@@ -163,7 +163,8 @@ class _Controller(NamedTuple):
 @lru_cache(1 << 12)
 def _read_controller(state: Any) -> _Controller | None:
     """Return None if it does not run. During a sync the key counts as queued, and the responses add to its writes."""
-    managing: Managing = state.before if isinstance(state, Suspended) else state
+    managing = state.before if isinstance(state, Suspended) else state
+    assert isinstance(managing, Managing)
     if managing.workers is None:
         return None
     cache = {resource.plural: [json.loads(text) for _, text in objects] for resource, objects in managing.workers.view}
