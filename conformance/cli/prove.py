@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 import click
@@ -101,19 +102,32 @@ def prove(
 
 @click.command()
 @click.argument("name", metavar="SPEC", shell_complete=completing(_names))
-def spec(name: str) -> int:
+@click.option(
+    "--tla",
+    "folder",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="FOLDER",
+    help="Write a TLA+ module and a configuration for TLC into FOLDER instead.",
+)
+def spec(name: str, folder: Path | None) -> int:
     """Print a specification in readable form.
 
     It shows the state, the actions with their guards and updates, and the properties. SPEC is a name, or FILE.py[:NAME].
 
     \b
-    Example:
+    Examples:
       kubeproof spec raft
+      kubeproof spec replica_set --tla tla
     """
     from kubeproof.conformance.proofs.describe import described
+    from kubeproof.conformance.proofs.tla import export
     from kubeproof.conformance.proofs.work import specification
 
-    click.echo("\n".join(described(specification(name))))
+    if folder is None:
+        click.echo("\n".join(described(specification(name))))
+        return 0
+    for path in export(name, folder):
+        click.echo(f"wrote {path}")
     return 0
 
 

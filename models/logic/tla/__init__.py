@@ -1,0 +1,1 @@
+"""Writes a specification as a TLA+ module, with a configuration for the model checker TLC. Start with `module`."""
