@@ -1,17 +1,17 @@
 """A Deployment's rolling update: it never makes more pods unavailable than it may.
 
-For any number of pods. `replicas - maxUnavailable` pods are needed: each of them is a place that one available pod keeps. The
-Deployment only says that a ReplicaSet shall have one pod less; the ReplicaSet chooses which. So the Deployment may say that
-when more pods are available than are needed or may still be deleted. If another pod than expected is deleted, the two exchange
-their places.
+For any number of pods. `replicas - maxUnavailable` pods are needed. The Deployment only says that a ReplicaSet shall have one pod
+less; the ReplicaSet chooses which, and deletes it later. So the Deployment may say that when more pods are available than are
+needed or may still be deleted.
 
-Pods that fail by themselves are excused. The upper bound, maxSurge, is in rolling_update.py.
+A pod that fails by itself is excused until the next reduction, which has to do without it. The upper bound, maxSurge, is in
+surge.py.
 """
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import ONE_WRITER
-from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall, ite
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -19,121 +19,157 @@ class Pod(Element):
     """A pod, by its UID."""
 
 
-class Place(Element):
-    """A pod that is needed, or one that may be deleted."""
+class Replica(Element):
+    """One of the replicas that the Deployment wants."""
+
+
+class Reduction(Element):
+    """The reduction of a ReplicaSet by one, which costs an available pod."""
 
 
 availability = Specification(
     "availability",
     "During a rolling update enough pods stay available.",
-    (Pod, Place),
-    universes=({"pod": 2, "place": 2}, {"pod": 3, "place": 3}),
+    (Pod, Replica, Reduction),
+    universes=({"pod": 2, "replica": 1, "reduction": 2}, {"pod": 3, "replica": 2, "reduction": 2}),
+    release=Release(
+        "Kubernetes",
+        differs=(
+            "The controller counts the available pods in the status of the ReplicaSets. While an old one has unavailable pods, it"
+            " overlooks the pods that another has yet to delete, as in `reductions_are_not_counted` (rolling.go,"
+            " cleanupUnhealthyReplicas). Otherwise it acts as specified.",
+        ),
+        unmet=(NO_FENCING,),
+    ),
 )
 
 STATUS = "the Deployment observes which pods are available; a failure that it has not observed yet counts as a later one"
+ROLLS = "replicas and the limits do not change, and a ReplicaSet deletes its unavailable pods first"
 
-needed = availability.relation("needed", Place, rigid=True, says="there are replicas - maxUnavailable of them")
-condemned = availability.relation("condemned", Place, says="a ReplicaSet was reduced by one pod, and has not deleted it yet")
+needed = availability.relation("needed", Replica, rigid=True, says="there are replicas - maxUnavailable of them")
 available = availability.relation("available", Pod)
-excused = availability.relation("excused", Place, says="its pod has failed by itself, or there was none yet")
-keeper = availability.function("keeper", Place, to=Pod, says="the available pod that fills the slot")
+pending = availability.relation("pending", Reduction, says="the ReplicaSet has not deleted the pod yet")
+excused = availability.relation("excused", Pod, ghost=True, says="it has failed by itself since the latest reduction")
+rolling = availability.relation("rolling", ghost=True, says="the update has reduced a ReplicaSet or deleted a pod")
 
-availability.init("nothing", forall(Pod, lambda p: ~available(p)) & forall(Place, lambda x: ~condemned(x) & excused(x)))
+availability.finite(Replica)
+availability.in_use(Pod, lambda p: available(p) | excused(p))
+availability.in_use(Reduction, pending)
+n_needed = availability.size("n_needed", Replica, lambda r: needed(r))
+n_available = availability.size("n_available", Pod, lambda p: available(p))
+n_excused = availability.size("n_excused", Pod, lambda p: excused(p))
+n_pending = availability.size("n_pending", Reduction, lambda x: pending(x))
 
-
-def counts(x: Place) -> Formula:
-    return (needed(x) | condemned(x)) & ~excused(x)
-
-
-def is_spare(p: Pod) -> Formula:
-    """More pods are available than are needed or may still be deleted."""
-    return available(p) & forall(Place, lambda x: counts(x) >> (keeper(x) != p))
+availability.init("no_pods", forall(Pod, lambda p: ~available(p) & ~excused(p)))
+availability.init("no_update", forall(Reduction, lambda x: ~pending(x)) & ~rolling())
 
 
 @availability.action
 def become_available(do: Action, p: Pod) -> None:
     """A pod is ready for minReadySeconds."""
     do.add(available, p)
-
-
-@availability.action
-def keep(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a spare pod fills a slot from now on whose pod had failed."""
-    do.require(is_spare(p), "is_spare")
-    do.remove(excused, x)
-    do.assign(keeper, (x,), p)
-
-
-@availability.action
-def shrink(do: Action, p: Pod, x: Place) -> None:
-    """The Deployment reduces the size of a ReplicaSet by one."""
-    do.require(~needed(x) & ~condemned(x), "new_place")
-    do.require(is_spare(p), "more_than_needed")
-    do.add(condemned, x)
-    do.remove(excused, x)
-    do.assign(keeper, (x,), p)
-
-
-@availability.action
-def delete(do: Action, p: Pod, x: Place) -> None:
-    """The ReplicaSet deletes a pod of its choice. The pod that was meant fills its slot from now on."""
-    do.require(condemned(x), "was_reduced")
-    do.remove(condemned, x)
-    do.remove(available, p)
-    do.set(excused, lambda y: excused(y) | (excused(x) & (keeper(y) == p)))
-    do.set(keeper, lambda y: ite(keeper(y) == p, keeper(x), keeper(y)))
+    do.remove(excused, p)
 
 
 @availability.action
 def fail(do: Action, p: Pod) -> None:
     """A pod becomes unavailable by itself."""
     do.remove(available, p)
-    do.set(excused, lambda x: excused(x) | (keeper(x) == p))
+    do.set(excused, lambda q: excused(q) | ((q == p) & available(p)))
+
+
+@availability.action
+def shrink(do: Action, x: Reduction) -> None:
+    """The Deployment reduces the size of a ReplicaSet by one, below the number of its available pods."""
+    do.require(n_needed() + n_pending() < n_available(), "more_than_needed")
+    do.add(pending, x)
+    do.remove(excused, ANY)
+    do.add(rolling)
+
+
+@availability.action
+def delete(do: Action, p: Pod, x: Reduction) -> None:
+    """The ReplicaSet deletes a pod of its choice, which may have failed meanwhile."""
+    do.require(pending(x), "was_reduced")
+    do.remove(pending, x)
+    do.remove(available, p)
+    do.add(rolling)
+
+
+# ---- invariants
 
 
 @availability.invariant
-def needed_are_not_condemned(x: Place) -> Formula:
-    return condemned(x) >> ~needed(x)
+def reductions_are_covered(p: Pod, x: Reduction) -> Formula:
+    covered = rolling() >> (n_needed() + n_pending() <= n_available() + n_excused())
+    return covered & (pending(x) >> rolling()) & ~(available(p) & excused(p))
 
 
-@availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS))
-def enough_are_available(x: Place, y: Place) -> Formula:
-    """At least replicas - maxUnavailable pods are available, without those that have failed by themselves."""
-    return counts(x) >> (available(keeper(x)) & ((counts(y) & (keeper(x) == keeper(y))) >> (x == y)))
+@availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS, ROLLS))
+def enough_are_available() -> Formula:
+    """Once the update takes available pods, replicas - maxUnavailable remain, less those that fail after its latest reduction."""
+    return rolling() >> (n_needed() <= n_available() + n_excused())
 
 
 # ---- pictures
 
 
-@availability.picture(Place)
-def draw(view: View, x: object) -> str:
-    """`needed, kept by p1`."""
-    marks = {"needed": needed, "condemned": condemned}
-    kept = "excused" if view.holds(excused, x) else f"kept by {view.value(keeper, x)}"
-    return ", ".join([*(word for word, relation in marks.items() if view.holds(relation, x)), kept])
-
-
 @availability.picture(Pod)
-def draw_pod(view: View, p: object) -> str:
+def draw(view: View, p: object) -> str:
+    if view.holds(excused, p):
+        return "failed"
     return "available" if view.holds(available, p) else "unavailable"
 
 
-# ---- witnesses and mutants
+@availability.picture(Replica)
+def draw_replica(view: View, r: object) -> str:
+    return "needed" if view.holds(needed, r) else ""
 
-two = {"pod": 2, "place": 2}
-one_needed = exists(Place, needed) & ~forall(Place, needed)
-ready: Steps = (("become_available", {"p": 0}), ("keep", {"p": 0}))
+
+@availability.picture(Reduction)
+def draw_reduction(view: View, x: object) -> str:
+    return "pending" if view.holds(pending, x) else ""
+
+
+# ---- witnesses, and runs that are impossible
+
+one = {"pod": 2, "replica": 1, "reduction": 2}
+all_needed = forall(Replica, needed)
+FIRST, SECOND = {"p": 0}, {"p": 1}
+both: Steps = (("become_available", FIRST), ("become_available", SECOND))
+two_reductions: Steps = (("shrink", {"x": 0}), ("shrink", {"x": 1}))
 
 availability.sometimes(
     "another_pod_is_deleted",
-    "A second pod is available. The ReplicaSet deletes the first one, and the second fills its slot.",
-    Script((*ready, ("become_available", {"p": 1}), ("shrink", {"p": 1}), ("delete", {"p": 0})), two, one_needed),
-    exists(Pod, available) & exists(Place, lambda x: needed(x) & ~excused(x)),
+    "A second pod is available, and the ReplicaSet deletes the first one.",
+    Script((*both, "shrink", ("delete", FIRST)), one, all_needed),
+    exists(Pod, available),
 )
-availability.mutant(
-    "reductions_are_not_counted",
-    "The Deployment counts available pods, without those that a ReplicaSet will still delete.",
+availability.never(
+    "only_pod_is_deleted",
+    "No pod fails, and the update deletes the only pod, which is needed.",
     breaks="enough_are_available",
     without=["shrink.more_than_needed"],
-    script=Script((*ready, ("shrink", {"p": 0}), ("delete", {"p": 0})), two, one_needed),
+    script=Script((("become_available", FIRST), "shrink", ("delete", FIRST)), one, all_needed),
+)
+availability.never(
+    "reductions_are_not_counted",
+    "The Deployment counts a pod that a ReplicaSet will still delete, so both pods are deleted.",
+    breaks="enough_are_available",
+    without=["shrink.more_than_needed"],
+    script=Script((*both, *two_reductions, ("delete", FIRST), ("delete", SECOND)), one, all_needed),
+)
+availability.never(
+    "earlier_failure_excuses",
+    "One of two pods fails. Then the update deletes the other, which is needed.",
+    breaks="enough_are_available",
+    without=["shrink.more_than_needed"],
+    script=Script((*both, ("fail", FIRST), "shrink", ("delete", SECOND)), one, all_needed),
+)
+availability.never(
+    "deleted_without_reduction",
+    "A ReplicaSet that was reduced by one deletes both pods.",
+    breaks="enough_are_available",
+    without=["delete.was_reduced"],
+    script=Script((*both, "shrink", ("delete", FIRST), ("delete", SECOND)), one, all_needed),
 )

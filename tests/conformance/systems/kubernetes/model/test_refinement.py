@@ -22,7 +22,7 @@ from kubeproof.impl.controllers import deployment
         ("admission", "quota", {"admit", "read_record", "reserve", "write"}),
         ("admission", "failed-creation", {"fail", "release"}),
         ("admission", "deleted-namespace", {"terminate", "observe"}),
-        ("availability", "rolling-update", {"become_available", "keep", "shrink", "delete"}),
+        ("availability", "rolling-update", {"become_available", "shrink", "delete"}),
         ("cloud", "load-balancer", {"add_finalizer", "request_balancer", "delete_balancer", "remove_finalizer"}),
         ("cloud", "renewed-instance", {"register", "look_up", "delete_node", "delete_node_by_hand"}),
         ("kubelets", "ended-pod", {"bind", "delete", "confirm", "observe", "run", "stop"}),
