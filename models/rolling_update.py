@@ -11,8 +11,8 @@ reduce its ReplicaSets is in availability.py.
 
 from __future__ import annotations
 
-from kubeproof.models.control_plane import ONE_WRITER
-from kubeproof.models.logic import Action, Element, Formula, Specification, View, exists, forall
+from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -36,6 +36,15 @@ rolling_update = Specification(
         {"pod": 2, "replicaset": 2, "place": 1},
         {"pod": 2, "replicaset": 2, "place": 2},
         {"pod": 3, "replicaset": 2, "place": 2},
+    ),
+    release=Release(
+        "Kubernetes",
+        differs=(
+            "Only the strategy Recreate waits for the pods of a reduced ReplicaSet. With RollingUpdate `pods_within_surge` is"
+            " false, as in the run `only_sizes_are_counted`; the specification surge says what holds instead.",
+            "The controller adds up the sizes in its cache, which may lack its own writes.",
+        ),
+        unmet=(NO_FENCING,),
     ),
 )
 
@@ -182,23 +191,23 @@ rolling_update.sometimes(
     exists(Pod, present),
 )
 
-# ---- mutants
+# ---- runs that are impossible
 
-rolling_update.mutant(
+rolling_update.never(
     "no_limit",
     "The Deployment does not compare the sizes with the limit.",
     breaks="sizes_within_surge",
     without=["grow.below_surge"],
     script=Script((("grow", {"o": 0}), ("grow", {"o": 1})), one),
 )
-rolling_update.mutant(
+rolling_update.never(
     "replaced_by_both",
     "A ReplicaSet has not observed that it was reduced, and replaces a pod after another one has got its slot.",
     breaks="pods_within_surge",
     without=["grow.reduction_is_observed"],
     script=Script((("grow", {"o": 0}), ("observe", {"o": 0}), "shrink", *grows(1), ("create", {"p": 0})), one, apart),
 )
-rolling_update.mutant(
+rolling_update.never(
     "only_sizes_are_counted",
     "The Deployment adds up sizes instead of pods, as Kubernetes does: the new pod coexists with the old one.",
     breaks="pods_within_surge",
