@@ -13,7 +13,20 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
+from kubeproof.models.logic import (
+    ENABLED,
+    Action,
+    Element,
+    Formula,
+    Liveness,
+    Release,
+    Specification,
+    View,
+    exists,
+    forall,
+    iff,
+    those,
+)
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -42,7 +55,11 @@ stateful_set = Specification(
             "Nothing requeues a StatefulSet that waits for the deletion of a claim, so `pods_converge` is false with `whenScaled:"
             " Delete` (docs/findings/statefulset-missing-pod.md). This specification has the fix `retries_stale_claims`.",
         ),
-        unmet=(NO_FENCING,),
+        unmet=(
+            NO_FENCING,
+            "Fairness to `condemn`: with OrderedReady, two surplus pods that have both failed block each other's deletion"
+            " (processCondemned).",
+        ),
     ),
 )
 
@@ -135,16 +152,9 @@ def scale_down(do: Action, i: Ordinal) -> None:
 
 @stateful_set.action
 def update(do: Action, p: Pod) -> None:
-    """A change of the template or the partition makes a pod outdated."""
-    do.add(outdated, p)
+    """A change of the template or the partition makes a pod outdated, or up to date again."""
+    do.set(outdated, lambda q: iff(outdated(q), q != p))
     do.add(displaced, p)
-    do.add(queued)
-
-
-@stateful_set.action
-def roll_back(do: Action, p: Pod) -> None:
-    """The StatefulSet wants the template of a pod again."""
-    do.remove(outdated, p)
     do.add(queued)
 
 
@@ -310,10 +320,76 @@ def only_failed_are_deleted(p: Pod) -> Formula:
     return deleted(p) >> (failed(p) | displaced(p))
 
 
-for guard in ("create.syncs", "create.claim_is_not_stale", "condemn.syncs", "finish.nothing_to_do"):
+for guard in ("create.syncs", "create.claim_is_not_stale", "condemn.syncs"):
     stateful_set.needs_not(guard, "it only decides whether the controller makes progress")
 for guard in ("give_claim_to_pod.is_surplus", "become_ready.exists", "remove.is_terminating", "collect_claim.pod_is_removed"):
     stateful_set.needs_not(guard, "it only decides whether the controller makes progress")
+
+# ---- liveness
+
+
+@stateful_set.invariant(layer=1)
+def work_is_queued() -> Formula:
+    return (runs() & has_work()) >> queued()
+
+
+def is_stale() -> Formula:
+    members = forall(Pod, Ordinal, lambda p, i: iff(cached(p, i), stored(p, i)))
+    health = forall(Pod, lambda p: iff(cached_healthy(p), is_healthy(p)) & iff(cached_failed(p), failed(p) & ~terminating(p)))
+    return ~(members & health)
+
+
+def may_proceed() -> Formula:
+    """OrderedReady waits for no pod and for no claim."""
+    return is_quiet() & forall(Ordinal, lambda i: is_missing(i) >> ~cached_claim(i))
+
+
+def is_unwanted(p: Any, i: Any) -> Formula:
+    return failed(p) | ~wanted(i) | outdated(p)
+
+
+stateful_set.finite(Ordinal)
+stateful_set.in_use(Pod, created)
+live = Liveness(stateful_set)
+live.stop("scale_up", "scale_down", "update", "evict", "stop", "lose_request", "become_unready", "fail")
+live.assume("uids_remain", exists(Pod, lambda p: ~created(p)), "there are infinitely many UIDs")
+live.fair("start", only=lambda: ~runs())
+live.fair("observe", only=is_stale)
+live.fair("observe_claim", each="i", only=lambda i: ~iff(cached_claim(i), stale_claim(i)))
+live.fair("create", only=may_proceed)
+live.fair("condemn", only=lambda p: may_proceed() & ~condemned(p))
+live.fair("delete", each="p i", only=lambda p: ~terminating(p))
+live.fair("remove", each="p i", only=lambda p, i: stored(p, i), because="the kubelet responds, and no finalizer stays")
+live.fair("collect_claim", each="i", only=lambda i: stale_claim(i))
+live.fair(
+    "become_ready",
+    each="p i",
+    only=lambda p: ~ready(p) & ~failed(p) & ~terminating(p),
+    because="all pods start, those of old templates included",
+)
+live.settles("leader_runs", "A leader runs.", runs(), rank=[those(~runs())], helpful={"start": ENABLED})
+live.settles(
+    "pods_converge",
+    "In the end a StatefulSet permanently has a pod for each of its ordinals and no other, all ready and up to date.",
+    forall(Ordinal, lambda i: wanted(i) >> exists(Pod, lambda p: stored(p, i)))
+    & forall(Pod, Ordinal, lambda p, i: stored(p, i) >> (is_healthy(p) & ~is_unwanted(p, i))),
+    rank=[
+        those(Pod, Ordinal, lambda p, i: stored(p, i) & ~wanted(i) & ~stale_claim(i)),
+        those(Pod, Ordinal, lambda p, i: (stored(p, i) | cached(p, i)) & is_unwanted(p, i) & ~condemned(p)),
+        those(Pod, Ordinal, lambda p, i: stored(p, i) & condemned(p) & ~terminating(p)),
+        those(Pod, Ordinal, lambda p, i: stored(p, i) & terminating(p)),
+        those(Ordinal, lambda i: wanted(i) & forall(Pod, lambda p: ~stored(p, i))),
+        those(Pod, Ordinal, lambda p, i: stored(p, i) & ~ready(p)),
+        those(Ordinal, stale_claim),
+        those(Ordinal, lambda i: ~iff(cached_claim(i), stale_claim(i))),
+        those(is_stale()),
+    ],
+    helpful=dict.fromkeys(
+        ("observe", "observe_claim", "create", "condemn", "delete", "remove", "collect_claim", "become_ready"), ENABLED
+    ),
+    source="StatefulSet, deployment and scaling guarantees",
+    assumes=(ONE_WRITER, "a sync that waits for the deletion of a claim is retried; Kubernetes does not do that"),
+)
 
 # ---- pictures
 
@@ -388,4 +464,45 @@ stateful_set.never(
     breaks="only_failed_are_deleted",
     without=["delete.uid_precondition"],
     script=Script((*begin, "scale_down", *removal, "scale_up", *replacement, ("delete", SECOND)), one),
+)
+
+# ---- runs that converge, and bugs with which they do not
+
+scaled_down: Steps = (*begin, ("become_ready", FIRST), "scale_down", "give_claim_to_pod", "observe_claim")
+rescaled: Steps = (*scaled_down, *removal[:3], "scale_up", ("remove", FIRST), "observe")
+collection: Steps = ("collect_claim", "observe_claim")
+
+stateful_set.admits(
+    "pod_returns_after_its_claim",
+    "A StatefulSet is scaled down and up again. It waits for the deletion of the claim, and then creates the pod.",
+    Script((*rescaled, *collection, *replacement[1:], "observe"), one | {"pod": 3}),
+    "pods_converge",
+)
+
+
+def finish_despite_stale_claim(do: Action) -> None:
+    """A sync finds a stale claim, and ends without an error."""
+    do.require(exists(Ordinal, lambda i: is_missing(i) & cached_claim(i)), "claim_is_stale")
+    do.remove(queued)
+
+
+def finish_despite_ended_pod(do: Action) -> None:
+    """A sync finds a pod that has succeeded, and waits for it to become ready."""
+    do.require(exists(Pod, Ordinal, lambda p, i: cached(p, i) & cached_failed(p)), "pod_has_ended")
+    do.remove(queued)
+
+
+stateful_set.mutant(
+    "missing_pod",
+    "As released, a sync that finds a stale claim is not retried, and the claim's deletion queues nothing: a pod stays missing.",
+    breaks="pods_converge",
+    actions=[finish_despite_stale_claim],
+    script=Script((*rescaled, "finish_despite_stale_claim", *collection), one),
+)
+stateful_set.mutant(
+    "kubernetes_121389",
+    "The controller replaces only pods in phase Failed, so one that has ended as Succeeded stays.",
+    breaks="pods_converge",
+    actions=[finish_despite_ended_pod],
+    script=Script((*begin, ("fail", FIRST), "observe", "finish_despite_ended_pod"), one),
 )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kubeproof.conformance.proofs.describe import list_assumptions
 from kubeproof.conformance.proofs.work import CONTROLS, SOLVER, Checked, Control, How, controls, over, specification
@@ -45,8 +46,11 @@ def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: Ho
         return
     # controls first: they take long, and a long task at the end would leave the other processes idle
     tasks: list[Task | Control] = [control for spec in specs.values() if wanted is None for control in controls(spec)]
-    tasks += [task for name, spec in specs.items() for task in _tasks(spec, targets[name])]
-    done, missing = over(specs, tasks, how, limits)
+    tasks += dict.fromkeys(task for name, spec in specs.items() for target in targets[name] for task in _list_tasks(spec, target))
+    parts = {part.spec.name: part.spec for spec in specs.values() for theorem in spec.theorems.values() for part in theorem.parts}
+    if not how.update_hints:
+        how = replace(how, hints={**load_hints(parts), **how.hints})
+    done, missing = over({**parts, **specs}, tasks, how, limits)
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in done if isinstance(each, Outcome) and each.task.spec == spec.name])
@@ -71,10 +75,12 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
     hints.save(spec.name, Hints({name: proof for name, proof in proofs.items() if name in known}, old.breaks))
 
 
-def _tasks(spec: Specification, targets: Sequence[Property | Theorem]) -> list[Task]:
-    """Return each obligation that one of the properties depends on, once."""
-    names = {name: None for target in targets for name in names_below(spec, target)}
-    return [Task(spec.name, name) for name in names]
+def _list_tasks(spec: Specification, target: Property | Theorem) -> list[Task]:
+    """Return the obligations on which a property depends, with those of the specifications that it relies on."""
+    tasks = [Task(spec.name, name) for name in names_below(spec, target)]
+    if isinstance(target, Theorem):
+        tasks += [Task(part.spec.name, name) for part in target.parts for name in names_below(part.spec, part.theorem)]
+    return tasks
 
 
 def _results(
@@ -88,7 +94,7 @@ def _results(
     checked = {each.control: each for each in done if isinstance(each, Checked)}
     for name, spec in specs.items():
         for target in targets[name]:
-            of_target = [outcomes.get(Task(name, each)) for each in names_below(spec, target)]
+            of_target = [outcomes.get(task) for task in _list_tasks(spec, target)]
             yield about(_proof(spec, target, of_target, missing), target.name)
         for control in controls(spec):
             if control in tasks:
@@ -137,7 +143,11 @@ def _list_grounds(spec: Specification, target: Property | Theorem) -> dict[str, 
         "liveness": True,
         "strength": Strength.EVENTUAL.value,
         "assumes": list(list_assumptions(spec, target)),
-        "rests_on": [*properties, *(each.name for each in target.lemmas)],
+        "rests_on": [
+            *properties,
+            *(each.name for each in target.lemmas),
+            *(f"{each.spec.name}.{each.theorem.name}" for each in target.parts),
+        ],
     }
 
 

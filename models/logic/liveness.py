@@ -21,8 +21,10 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from kubeproof.models.logic.composition import Interface, connect
 from kubeproof.models.logic.formulas import (
     TRUE,
     Element,
@@ -168,6 +170,33 @@ class Liveness:
         sentence = f"Some {name_of(sort)} can be called {name} permanently."
         self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", ()))
         return variable
+
+    def relies_on(
+        self,
+        name: str,
+        spec: Specification,
+        theorem: str,
+        *,
+        each: Sort,
+        inputs: Interface,
+        outputs: Interface,
+        rank: Sequence[Tuples | Element],
+    ) -> None:
+        """Use a theorem of another specification for each element of a sort. Later theorems may assume its conclusion.
+
+        `inputs` and `outputs` pair its sizes with functions from the element to terms of this specification. The rank shows that
+        the inputs change only finitely often, which is proven as the theorem `name` (composition.py).
+        """
+        if each not in self._spec.finite_sorts:
+            raise LanguageError(f"{name}: there is an instance for each {name_of(each)}, so declare that sort finite")
+        part, conclusion = connect(spec, theorem, each, inputs, outputs)
+        sentence = f"The inputs of {spec.name} change only finitely often."
+        lemma = replace(self._declare(name, Shape.SETTLES, sentence, TRUE, TRUE, rank, {}, "", ()), part=part)
+        self._spec.theorems[name] = lemma
+        self._lemmas.append(lemma)
+        faults = ", ".join(fault for fault in part.theorem.assumptions.faults if fault not in part.driven)
+        because = f"proven by {spec.name}.{theorem}, under its assumptions"
+        self.assume(name, conclusion, f"{because}; its faults are {faults}" if faults else because)
 
     def _declare(
         self,

@@ -42,10 +42,10 @@ from typing import Any
 
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.finiteness import Premise, Premises, is_bounded, size_facts, step_facts
-from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, Variable, disjunction, number
+from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, Variable, conjunction, disjunction, number
 from kubeproof.models.logic.rewriting import closed, for_some, substitute, symbols_of
 from kubeproof.models.logic.specification import Specification
-from kubeproof.models.logic.theorems import Rank, Shape, Theorem, Tuples
+from kubeproof.models.logic.theorems import Part, Rank, Shape, Theorem, Tuples
 
 After = Callable[[Any], Any]
 
@@ -91,6 +91,11 @@ class _Rule:
             for helper in helpers:
                 if not reads[helper].isdisjoint(action.updates):
                     yield f"stays {helper.name} after {action.name}", partial(self._stays, helper, action)
+        if theorem.part is not None:
+            inputs = {symbol for term in theorem.part.inputs for symbol in symbols_of(term)}
+            for action in self._calm_actions:
+                if not inputs.isdisjoint(action.updates):
+                    yield f"drives {action.name}", partial(self._drives, theorem.part, action)
         for action in self._spec.actions.values():
             if not action.updates.keys().isdisjoint(symbols_of(theorem.when)):
                 yield f"waits {action.name}", partial(self._still_waits, action)
@@ -121,6 +126,12 @@ class _Rule:
     def _keeps(self, action: Action) -> Premise:
         stays, falls = _compare(self._theorem.rank, _after(action))
         return self._in_step(action, stays | falls)
+
+    def _drives(self, part: Part, action: Action) -> Premise:
+        after = _after(action)
+        _, falls = _compare(self._theorem.rank, after)
+        unchanged = conjunction(*(after(term) == term for term in part.inputs))
+        return self._in_step(action, unchanged | falls, variables=(part.each,))
 
     def _stays(self, helper: Action, action: Action) -> Premise:
         # The class is any class of the helper, also if the step is one of the helper itself.

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, TRUE, Element, Formula, LanguageError, Variable
 from kubeproof.models.logic.rewriting import for_some, substitute
+
+if TYPE_CHECKING:
+    from kubeproof.models.logic.specification import Specification
 
 
 def find_parameters(action: Action, names: tuple[str, ...]) -> tuple[Variable, ...]:
@@ -115,6 +118,20 @@ class Shape(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
+class Part:
+    """A theorem of another specification, of which one instance runs for each element `each` (composition.py).
+
+    `inputs` are the terms that this specification sets for an instance, by the actions `driven` of the instance.
+    """
+
+    spec: Specification
+    theorem: Theorem
+    each: Variable
+    inputs: tuple[Element, ...]
+    driven: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
 class Theorem:
     """A property of all runs that satisfy the assumptions, for all values of `variables`.
 
@@ -136,3 +153,10 @@ class Theorem:
     lemmas: tuple[Theorem, ...]
     rank: Rank
     helpful: Mapping[str, Restriction | None]
+    part: Part | None = None
+    """If there is one, each step that changes its inputs has to lower the rank."""
+
+    @property
+    def parts(self) -> list[Part]:
+        """The theorems of other specifications that its proof relies on."""
+        return [lemma.part for lemma in self.lemmas if lemma.part is not None]

@@ -16,7 +16,7 @@ def list_impossible(spec: Specification, limit_s: float) -> Iterator[str]:
     """Yield what a proof of liveness speaks of, but what no small universe has. Raises TimeoutError."""
     universes = InSmallUniverses(spec, spec.universes)
     for theorem in spec.theorems.values():
-        if theorem.shape is not Shape.CHOOSES:
+        if theorem.shape is not Shape.CHOOSES and theorem.part is None:
             for what, impossible in _list_denials(spec, theorem):
                 if universes.search([impossible], limit_s, shrinks=False) is None:
                     yield f"{what} under the assumptions of {theorem.name}"
@@ -26,6 +26,7 @@ def _list_denials(spec: Specification, theorem: Theorem) -> Iterator[tuple[str, 
     yield "a state without the goal", replace(obligation(spec, f"exists: {theorem.name}"), goal=theorem.goal)
     for helper in theorem.helpful:
         lowers = obligation(spec, f"lowers {helper}: {theorem.name}")
-        # The last helpful step ends the wait.
-        hypotheses = {name: formula for name, formula in lowers.hypotheses.items() if name != "given waits afterwards"}
+        # The last helpful step ends the wait. One that changes the inputs of a part may undo that part's goal for a while.
+        ended = {"given waits afterwards", *(f"given stable {lemma.name} afterwards" for lemma in theorem.lemmas if lemma.part)}
+        hypotheses = {name: formula for name, formula in lowers.hypotheses.items() if name not in ended}
         yield f"a helpful step of {helper}", replace(lowers, hypotheses=hypotheses, goal=FALSE)

@@ -2,5 +2,6 @@
 system: scripted
 options: {script: parallel-walk}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 500}

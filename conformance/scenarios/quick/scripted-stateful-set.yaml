@@ -2,5 +2,6 @@
 system: scripted
 options: {script: stateful-set, delays: true, crashes: true}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 723}

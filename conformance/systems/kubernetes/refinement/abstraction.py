@@ -146,7 +146,8 @@ class Abstraction:
         for step in steps:
             for symbol, tuples in (*step.before, *step.after):
                 sorts = _sorts_of(symbol)
-                for sort, elements in zip(sorts, zip(*tuples, strict=True) if len(sorts) > 1 else [tuples], strict=False):
+                is_plain_set = isinstance(symbol, Relation) and len(sorts) == 1
+                for sort, elements in zip(sorts, [tuples] if is_plain_set else zip(*tuples, strict=True), strict=False):
                     found[sort].update(elements)
             for call in step.calls:
                 arguments = dict(call.arguments)

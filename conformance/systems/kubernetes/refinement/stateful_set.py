@@ -1,8 +1,9 @@
 """StatefulSets and their pods, in the terms of models/stateful_set.py.
 
 The ordinal of a pod is the identity under which its peers know it: its host name. Its name in the store may differ, which the
-specification then rejects. Claims are omitted. Writes do not tell what the controller has cached, so each of its writes is
-explained with the present pods; no property of safety depends on the age of that cache.
+specification then rejects. Writes do not tell what the controller has cached, so each of its writes is explained with the
+present pods; no property of safety depends on the age of that cache. When all informers of a script have caught up, the queue is
+empty, which the specification allows only if there is no work: so a lost wake-up is rejected.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -25,8 +27,11 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import stateful_set as spec
 
 AGENT = "statefulset-controller"
@@ -47,13 +52,15 @@ class Members(NamedTuple):
 class StatefulSet(OfStore):
     """The pods that StatefulSets have created."""
 
-    specification, kinds = spec.stateful_set, ("statefulsets", "controllerrevisions", "pods")
+    specification, kinds = spec.stateful_set, ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
         self._members = Members(set(), {}, set(), set(), set(), set())
         self._pods: dict[str, Write] = {}
         """The latest write of each pod that belonged to a StatefulSet when it was created."""
+        self._stale_claims: set[str] = set()
+        self._may_retry = False
 
     def rigid(self, elements: Elements) -> Tuples:
         return {spec.name_for: [(ordinal, ordinal) for ordinal in elements[spec.Ordinal]]}
@@ -72,8 +79,32 @@ class StatefulSet(OfStore):
             spec.ready: self._members.ready,
             spec.failed: self._members.failed,
             spec.terminating: self._members.terminating,
-            spec.stale_claim: [],
+            spec.stale_claim: self._stale_claims,
         }
+
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        if isinstance(step, Step):
+            yield from self._explain_event(step)
+        yield from super().follow(writes, step)
+
+    def _explain_event(self, step: Step) -> Iterator[Proposal]:
+        if step.name == CRASH:
+            yield "stop", {}
+            yield "start", {}
+        elif step.name == ERROR:
+            self._may_retry = True
+            if isinstance(step.cause, Request) and step.cause.method == "DELETE":
+                for pod in self._members.stored:
+                    if step.cause.path.endswith(f"/pods/{name(self._pods[pod].value)}"):
+                        yield "lose_request", {"p": pod}
+        elif step.name == CAUGHT_UP and not self._may_retry and not self._may_wait():
+            yield "observe", {}
+            yield "finish", {}
+
+    def _may_wait(self) -> bool:
+        """Whether the controller may wait for minReadySeconds, or has a StatefulSet that it no longer serves."""
+        stateful_sets = [write.new for write in self.latest("statefulsets").values()]
+        return any(is_deleted(found) or at(found, "spec", "minReadySeconds") for found in stateful_sets)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         old = self._members
@@ -91,6 +122,20 @@ class StatefulSet(OfStore):
             yield from self._explain_deletion(write, old)
             old = old._replace(terminating=old.terminating | {pod})
         yield from _explain_others(old, self._members)
+        yield from self._explain_claims()
+
+    def _explain_claims(self) -> Iterator[Proposal]:
+        """A claim counts as stale from when a surplus pod owns it, until none does and its ordinal has no pod."""
+        claims = [write.new for write in self.latest("persistentvolumeclaims").values() if write.new]
+        holders = {owner["uid"] for claim in claims for owner in owners(claim)} & self._pods.keys()
+        for pod, ordinal in self._members.stored.items():
+            if pod in holders and ordinal not in self._members.wanted | self._stale_claims:
+                self._stale_claims.add(ordinal)
+                yield "give_claim_to_pod", {"p": pod, "i": ordinal}
+        held = {_get_ordinal(self._pods[pod].value) for pod in holders}
+        for ordinal in sorted(self._stale_claims - held - {*self._members.stored.values()}):
+            self._stale_claims.remove(ordinal)
+            yield "collect_claim", {"i": ordinal}
 
     def _explain_deletion(self, write: Write, old: Members) -> Iterator[Proposal]:
         """A deletion without a UID or a reason is meant for a predecessor of the same name, if there was one."""
@@ -137,8 +182,7 @@ def _explain_others(old: Members, new: Members) -> Iterator[Proposal]:
     for action, parameter, elements in (
         ("scale_up", "i", new.wanted - old.wanted),
         ("scale_down", "i", old.wanted - new.wanted),
-        ("update", "p", new.outdated - old.outdated),
-        ("roll_back", "p", old.outdated - new.outdated),
+        ("update", "p", new.outdated ^ old.outdated),
         ("become_unready", "p", old.ready - new.ready),
         ("fail", "p", new.failed - old.failed),
         ("evict", "p", new.terminating - old.terminating),
@@ -165,4 +209,10 @@ def _list_ordinals(stateful_set: Object) -> list[str]:
     return [f"{name(stateful_set)}-{number}" for number in range(start, start + size(stateful_set))]
 
 
-STATEFUL_SET = of_store(StatefulSet)
+def _lack_fix(_model: Model) -> list[str]:
+    """The theorem is false of the released controller, so no run of that may confirm it."""
+    return ["the fix retries_stale_claims together with kubelets"]
+
+
+STATEFUL_SET = of_store(StatefulSet)._replace(lacks_for_goals=_lack_fix)
+OF_SCRIPTS = of_scripts(StatefulSet)._replace(lacks_for_goals=_lack_fix)

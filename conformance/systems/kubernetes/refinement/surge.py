@@ -1,7 +1,9 @@
-"""The sizes of a Deployment's ReplicaSets, in the terms of models/surge.py.
+"""A Deployment, the sizes of its ReplicaSets and their pods, in the terms of models/surge.py.
 
-Each enlargement is explained as that of a controller which has observed all sizes. A lower limit takes effect when all informers
-have caught up.
+Writes do not tell what a controller has cached. So each resize is explained as that of a controller which has observed all
+ReplicaSets, and the ReplicaSet controller may act on the largest size that it has not yet replaced by a later observedGeneration.
+A change of the Deployment has taken effect when all informers have caught up. The queue is then empty,
+which the specification allows only if there is no work: so a lost wake-up is rejected.
 """
 
 from __future__ import annotations
@@ -9,56 +11,189 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
-from kubeproof.conformance.systems.kubernetes.objects.fields import uid
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    controller,
+    is_active,
+    is_healthy,
+    template_of,
+    uid,
+)
+from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import beyond, of_failover
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
-from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, size
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, Step
+from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, reported, size
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.models import surge as spec
+
+NOT_CREATED = "(not created)"
+"""Stands for the ReplicaSet of a template that has none yet."""
 
 
 class Surge(Abstraction):
-    """The places of the limit, and the ReplicaSet that has each."""
+    """The places of the limit, the ReplicaSet that has each, and the active pods."""
 
-    specification, kinds = spec.surge, ("deployments", "replicasets")
+    specification, kinds = spec.surge, ("deployments", "replicasets", "pods")
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
+        self._deployment: Object | None = None
+        self._latest = NOT_CREATED
+        self._replicas = 0
+        self._minimum = 0
         self._limit = 0
+        self._is_changing = False
         self._holders: dict[int, str] = {}
         """The UID of the ReplicaSet that has each place, or ""."""
+        self._observed: set[tuple[str, int]] = set()
+        self._owners: dict[str, str] = {}
+        self._active: set[str] = set()
+        self._available: set[str] = set()
+        self._reported: set[str] = set()
+        self._may_retry = False
 
     def leaves_out(self) -> list[str]:
-        return [] if len({*map(uid, self.versions("deployments"))}) == 1 else ["scripts without exactly one Deployment"]
+        if len({*map(uid, self.versions("deployments"))}) != 1:
+            return ["scripts without exactly one Deployment"]
+        for write in self.writes:
+            is_resized = write.kind == "replicasets" and size(write.old) != size(write.new)
+            is_new_pod = write.kind == "pods" and write.creates and controller(write.value)
+            if (is_resized or is_new_pod) and write.actor not in WORKLOADS:
+                return ["scripts in which users resize ReplicaSets or create their pods"]
+        return []
+
+    def fixed(self) -> Elements:
+        return {spec.ReplicaSet: [*self._owners.values()], spec.Pod: [*self._owners]}
+
+    def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
+        return {spec.owner: self._owners.items()}
 
     def state(self) -> Tuples:
-        given = [(holder, place) for place, holder in self._holders.items() if holder]
-        return {spec.allowed: self._holders, spec.given: given}
+        return {
+            spec.latest: [(self._latest,)],
+            spec.wanted: range(self._replicas),
+            spec.needed: range(self._minimum),
+            spec.allowed: self._holders,
+            spec.changing: [()] if self._is_changing else [],
+            spec.given: self._list_given(),
+            spec.observed: self._observed,
+            spec.active: self._active,
+            spec.available: self._available,
+            spec.reported: self._reported,
+            spec.runs: [()],
+        }
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
-        while isinstance(step, Step) and step.name == CAUGHT_UP and len(self._holders) > self._limit:
-            del self._holders[place := self._place_of("")]
-            yield "lower_limit", {"x": place}
+        event = step.name if isinstance(step, Step) else ""
+        self._may_retry |= event == ERROR
+        if event == CAUGHT_UP:
+            yield from self._catch_up()
+        if event == CRASH:
+            yield "stop", {}
+            yield "start", {}
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         if write.kind == "deployments":
-            _, self._limit = limits(write.value)
-            while len(self._holders) < self._limit:
-                self._holders[place := max(self._holders, default=0) + 1] = ""
-                yield "raise_limit", {"x": place}
+            return self._explain_deployment(write)
+        return self._explain_replica_set(write) if write.kind == "replicasets" else self._explain_pod(write)
+
+    def _catch_up(self) -> Iterator[Proposal]:
+        while len(self._holders) > self._limit:
+            del self._holders[place := self._place_of("")]
+            yield "lower_limit", {"x": place}
+        if self._is_changing and not at(self._deployment, "spec", "paused"):
+            self._is_changing = False
+            yield "catch_up", {}
+        # Recreate also waits for terminating pods, and a failed sync for its backoff.
+        is_rolling = at(self._deployment, "spec", "strategy", "type") == "RollingUpdate"
+        if is_rolling and not self._is_changing and not self._may_retry:
+            yield "observe", {}
+            yield "finish", {}
+
+    def _explain_deployment(self, write: Write) -> Iterator[Proposal]:
+        self._deployment = write.value
+        if at(write.old, "spec") == write.value["spec"]:
+            return
+        self._is_changing = True
+        yield "pause", {}
+        minimum, self._limit = limits(write.value)
+        minimum = max(0, minimum)
+        yield from _count_to("scale_up", "scale_down", self._replicas, size(write.value))
+        yield from _count_to("raise_minimum", "lower_minimum", self._minimum, minimum)
+        self._replicas = size(write.value)
+        self._minimum = minimum
+        while len(self._holders) < self._limit:
+            self._holders[place := max(self._holders, default=0) + 1] = ""
+            yield "raise_limit", {"x": place}
+        yield from self._follow_template()
+
+    def _follow_template(self) -> Iterator[Proposal]:
+        replica_sets = [write.new for write in self.latest("replicasets").values() if write.new]
+        equal = [uid(found) for found in replica_sets if self._deployment and template_of(found) == template_of(self._deployment)]
+        latest = next(iter(equal), NOT_CREATED)
+        if latest != self._latest:
+            self._latest = latest
+            self._is_changing = True
+            yield "roll_over", {"o": latest}
+
+    def _explain_replica_set(self, write: Write) -> Iterator[Proposal]:
+        owner = uid(write.value)
+        yield from self._follow_template()
+        for _ in range(size(write.old), size(write.new)):
+            self._holders[place := self._place_of("")] = owner
+            yield "observe", {}
+            yield "grow", {"o": owner, "x": place}
+        for _ in range(size(write.new), size(write.old)):
+            self._holders[place := self._place_of(owner)] = ""
+            yield "observe", {}
+            yield "shrink", {"o": owner, "x": place}
+        pods = {pod for pod, its_owner in self._owners.items() if its_owner == owner}
+        if reported(write.new) == len(pods & self._available):
+            self._reported = (self._reported - pods) | (pods & self._available)
+            yield "report", {"o": owner}
+        given = {place for holder, place in self._list_given() if holder == owner}
+        observed = {place for holder, place in self._observed if holder == owner}
+        if at(write.value, "status", "observedGeneration") == write.value["metadata"].get("generation", 0):
+            news = sorted(given ^ observed)
         else:
-            for _ in range(size(write.old), size(write.new)):
-                self._holders[place := self._place_of("")] = uid(write.value)
-                yield from (("observe", {}), ("grow", {"o": uid(write.value), "x": place}))
-            for _ in range(size(write.new), size(write.old)):
-                self._holders[place := self._place_of(uid(write.value))] = ""
-                yield "shrink", {"o": uid(write.value), "x": place}
+            news = sorted(given - observed)[: max(0, len(given) - len(observed))]
+        for place in news:
+            self._observed ^= {(owner, place)}
+            yield "observe_size", {"o": owner, "x": place}
+
+    def _explain_pod(self, write: Write) -> Iterator[Proposal]:
+        pod = uid(write.value)
+        if write.creates and is_active(write.value) and controller(write.value) in self.latest("replicasets"):
+            self._owners[pod] = controller(write.value)
+            self._active.add(pod)
+            yield "create_pod", {"p": pod}
+        if pod not in self._active:
+            return
+        if write.new is None or not is_active(write.new) or controller(write.new) != self._owners[pod]:
+            self._active.remove(pod)
+            if pod in self._available:
+                self._available.remove(pod)
+                yield "fail", {"p": pod}
+            yield "remove_pod", {"p": pod}
+        elif is_healthy(write.new) != (pod in self._available):
+            self._available ^= {pod}
+            yield "become_available" if pod in self._available else "fail", {"p": pod}
+
+    def _list_given(self) -> list[tuple[str, int]]:
+        return [(holder, place) for place, holder in self._holders.items() if holder]
 
     def _place_of(self, holder: str) -> int:
         return next((place for place, found in self._holders.items() if found == holder), min(self._holders, default=0))
+
+
+def _count_to(up: str, down: str, old: int, new: int) -> Iterator[Proposal]:
+    for replica in range(old, new):
+        yield up, {"r": replica}
+    for replica in range(new, old):
+        yield down, {"r": replica}
 
 
 OF_SCRIPTS = of_scripts(Surge)

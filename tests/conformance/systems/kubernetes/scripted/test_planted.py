@@ -8,9 +8,12 @@ from pathlib import Path
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
+from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
+from kubeproof.conformance.scenarios.refine import map_for, refine
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
@@ -122,6 +125,12 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
             "conditional_binding",
             "request.fits",
         ),
+        (
+            "scripted-rolling-update",
+            ("controllers/replica_set.py", "min(-surplus,", "min(1 - surplus,"),
+            "surge",
+            "create_pod.too_few_pods",
+        ),
         ("scripted-recreation", row_of("recreated_after_the_end")[2:], "rolling_update", "grow.pod_is_gone"),
         (
             "scripted-late-heartbeats-fixed",
@@ -177,3 +186,11 @@ def test_a_follower_that_commits_beyond_the_append_is_found(plant: Plant) -> Non
 def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
     plant("raft/log.py", "return last_new", "return self.last_index()")
     assert explore("follower", (), Limits()).property == "acknowledged_entries_match"
+
+
+def test_the_released_stateful_set_that_stays_a_pod_short_leaves_its_queue_with_work():
+    stale = model_of("scripted")(script="stale-claim")
+    exploration = Exploration(stale, Limits())
+    exploration.run()
+    found = refine(map_for("stateful_set", stale), stale, exploration.taken_steps())
+    assert {each.why.reason for each in found.refused} == {"finish.nothing_to_do"}

@@ -1,0 +1,7 @@
+# Requests of a StatefulSet fail during an update, and are retried.
+system: scripted
+options: {script: parallel-update, errors: true}
+expected: holds
+refines: [stateful_set]
+distinct:
+  - {size: {}, states: 76}
