@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
+from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import (
     And,
     Apply,
@@ -75,7 +76,8 @@ class Writer:
             self.names[symbol] = self.reserve(symbol.name)
         for name in (*spec.properties, *spec.theorems):
             self.names[name] = self.reserve(capitalize(name))
-        for operator in (*spec.actions.values(), *spec.sizes.values(), *helpers):
+        operators: list[Action | Size | Helper] = [*spec.actions.values(), *spec.sizes.values(), *helpers]
+        for operator in operators:
             self.names[operator] = self.reserve(capitalize(operator.name))
 
     def reserve(self, wanted: str) -> str:

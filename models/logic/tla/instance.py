@@ -20,6 +20,7 @@ SOLVER_LIMIT_S = 10
 CANDIDATES_MAX = 1_000
 """TLC tries all candidates for the initial states if there are at most so many."""
 MAX_NUMBER_MIN = 3
+"""The least bound on numbers, so that a clock can advance a few times."""
 
 
 class Instance(NamedTuple):
@@ -31,12 +32,12 @@ class Instance(NamedTuple):
     @classmethod
     def of(cls, spec: Specification, example: Run) -> Instance:
         """Create an instance that contains a run with whole numbers, and exceeds each number that the specification mentions."""
-        numbers = [MAX_NUMBER_MIN, *(abs(number) + 1 for number in _list_numbers(spec))]
+        numbers = [Fraction(MAX_NUMBER_MIN), *(abs(number) + 1 for number in _list_numbers(spec))]
         for state in example.states:
             numbers += (value for symbol, values in state.values.items() if symbol.result is Real for value in values.values())
         for step in example.steps:
             numbers += (value for parameter, value in step.arguments.items() if parameter.sort is Real)
-        return cls(example.initial, int(max(map(abs, numbers))))
+        return cls(example.initial, int(max(abs(number) for number in numbers)))
 
     def has_few_values(self, symbols: Iterable[Symbol]) -> bool:
         """Whether TLC can try all combinations of values of these symbols."""
