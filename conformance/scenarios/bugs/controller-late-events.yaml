@@ -5,5 +5,5 @@ bugs: [own_writes_awaited_briefly]
 expected: violated
 property: no_more_pods
 distinct:
-  - {size: {}, states: 15}
+  - {size: {}, states: 16}
 bug: {refused_by: {replica_set: expects}}
