@@ -6,4 +6,4 @@ expected: violated
 property: dependents_go
 distinct:
   - {size: {}, states: 19}
-bug: {}
+bug: {refused_by: {ownership: queued}}

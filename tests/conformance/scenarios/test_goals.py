@@ -4,7 +4,10 @@ import json
 from importlib import import_module
 from pathlib import Path
 
+import pytest
+
 import kubeproof
+from kubeproof.conformance.catalogue import map_of, model_of
 from kubeproof.conformance.refinement.goals import VACUOUS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
@@ -15,17 +18,41 @@ from kubeproof.conformance.scenarios.scenario import Scenario, checked
 from kubeproof.impl.client.work_queue import WorkQueue
 
 KEPT = "replica_set.replicas_are_kept"
+COLLECTED = "ownership.garbage_is_collected"
+BOUND = "scheduling.a_pod_that_fits_is_bound"
 
 
-def explore_cluster(cluster, *bugs):
+def explore_cluster(cluster, *bugs, refines="replica_set"):
     scenario = checked("test", Scenario("control-plane", options={"cluster": cluster}, bugs=[*bugs]))
-    return explore_scenario("test", scenario, Limits(), How(refines=("replica_set",)))
+    return explore_scenario("test", scenario, Limits(), How(refines=(refines,)))
 
 
-def test_a_goal_holds_and_one_that_is_never_missed_is_not_checked():
-    result = explore("cluster-scaled-down", (), Limits())
-    assert result.details["properties"][KEPT] == "holds"
-    assert result.details["not_judged"] == {"ownership.garbage_is_collected": VACUOUS}
+@pytest.mark.parametrize(
+    ("scenario", "goal"), [("cluster-scaled-down", KEPT), ("cluster-collector", COLLECTED), ("cluster-returned-node", BOUND)]
+)
+def test_a_goal_holds(scenario, goal):
+    assert explore(scenario, (), Limits()).details["properties"][goal] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("scenario", "reason"), [("cluster-orphans", VACUOUS), ("cluster-scaled-down", "it needs a garbage collector")]
+)
+def test_a_goal_that_is_never_missed_or_lacks_its_controller_is_not_checked(scenario, reason):
+    assert explore(scenario, (), Limits()).details["not_judged"] == {COLLECTED: reason}
+
+
+def test_a_collector_that_waits_for_deletions_leaves_garbage():
+    # The cluster's own goal would end a scenario first.
+    model = model_of("control-plane")(cluster="late-collector", bugs=["deletions_of_owners_only"])
+    assert goals.check_theorems([map_of("ownership")], model, 0, (), Limits())[COLLECTED].lasso
+
+
+@pytest.mark.parametrize(("cluster", "ignored"), [("freed-node", "pods"), ("added-node", "nodes")])
+def test_a_lost_wake_up_of_the_scheduler_leaves_a_pod_pending(monkeypatch, cluster, ignored):
+    monkeypatch.setattr("kubeproof.impl.scheduler.scheduler.matters", lambda change: change.resource != ignored)
+    result = explore_cluster(cluster, refines="scheduling")
+    assert result.details["properties"][BOUND] == "violated"
+    assert "reject_pod.fits_nowhere" in result.details["refines"]["scheduling"]["refused_by"]
 
 
 def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():

@@ -21,7 +21,6 @@ from kubeproof.conformance.refinement.judge import Fact
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Seen, Sent
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram, Scheduling
-from kubeproof.conformance.systems.kubernetes.model.users import User
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
@@ -79,12 +78,6 @@ class Schedulers(OfStore):
     def lacks(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
 
-    def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:
-        # In the specification every node exists for ever, so a pod would seem to fit on a deleted one.
-        requests = [request for program in programs if isinstance(program, User) for request in program.requests]
-        deletes_node = any(isinstance(each, Sent) and each.method == "DELETE" and "/nodes/" in each.url for each in requests)
-        return ["nodes that are not deleted"] if deletes_node else []
-
     def leaves_out(self) -> list[str]:
         return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []
 
@@ -114,16 +107,21 @@ class Schedulers(OfStore):
         }
 
     def state(self) -> Tuples:
+        """In the specification a pod is pending from the start. So it is unknown whether one that is not created is deleted."""
         pods = self.latest("pods")
         return {
             spec.available: [fields.name(write.value) for write in self.latest("nodes").values() if self._is_whole(write.new)],
             spec.bound: [(pod, node) for pod, write in pods.items() if (node := fields.node_of(write.value))],
-            spec.deleted: [pod for pod, write in pods.items() if _is_withdrawn(write.new)],
+            Partly(spec.deleted): [(pod, _is_withdrawn(write.new)) for pod, write in pods.items()],
         }
 
     def take(self, writes: Iterable[Write], step: Served) -> Explained:
+        self._uncreated = self._requests.keys() - self.last.keys()
         claims = frozenset(fact for body in step.sends for fact in _facts(body))
         return super().take(writes, step)._replace(given=frozenset(_facts(step.sent)), claims=claims)
+
+    def beforehand(self) -> Tuples:
+        return {Partly(spec.deleted): [(pod, False) for pod in self._uncreated]}
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         pod, node = fields.uid(write.value), fields.node_of(write.new)

@@ -132,6 +132,8 @@ CLUSTERS: Clusters = {
     "deleted-node": memory(remove(NODES, "a"), new_node("b"), breaks=1),
     "deleted-pod": memory(remove(PODS, "old"), setup=(new_pod("old"),), breaks=1),
     "returned-node": memory(remove(NODES, "a"), new_node("a", "500m"), setup=(new_pod("old"),)),
+    "freed-node": memory(remove(PODS, "first"), setup=(new_pod("first"), new_pod("second"))),
+    "added-node": memory(new_node("b"), setup=(new_pod("first"), new_pod("second"))),
     "deleted-preemptor": memory(
         new_pod("important", priorityClassName="high"),
         remove(PODS, "important"),

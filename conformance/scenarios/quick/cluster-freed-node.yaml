@@ -1,0 +1,7 @@
+# A pod fits nowhere until another one is deleted, and that event must wake it.
+system: control-plane
+options: {cluster: freed-node}
+expected: holds
+refines: [scheduling]
+distinct:
+  - {size: {}, states: 171}
