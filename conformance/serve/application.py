@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Protocol
 
 from kubeproof.conformance.serve.http import Receive, Send, encoded, request_body, send_head, send_response, until_closed
 from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
+from kubeproof.conformance.serve.websocket import TEXT, WebSocket, is_websocket
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json, is_yaml
 from kubeproof.impl.apiserver import impersonation, unimplemented
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
@@ -18,6 +19,7 @@ from kubeproof.impl.apiserver.watch import Event
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.pod_streams import PodStreams
+    from kubeproof.conformance.serve.protocol import TakeOver
 
 WATCH_S = 1800
 """Duration of a watch whose client does not set timeoutSeconds."""
@@ -76,9 +78,10 @@ class Application:
         else:
             if response.body is None or isinstance(response.body, (dict, str, bytes)):
                 await send_response(send, response, headers.get("accept", ""))
+            elif is_websocket(headers) and "take_over" in scope:
+                await self._watch_over_websocket(number, request, response, scope["take_over"])
             else:
-                await send_head(send, response)
-                await self._send_events(number, response.body, _seconds(request), receive, send)
+                await self._watch_over_http(number, request, response, receive, send)
 
     def stop(self) -> None:
         """End all watches."""
@@ -102,11 +105,36 @@ class Application:
                 self._noted.add(warning)
                 self._warn(f"warning: {warning}")
 
-    async def _send_events(self, number: int, watch: OpenWatch, seconds: int, receive: Receive, send: Send) -> None:
+    async def _watch_over_http(self, number: int, request: Request, response: Response, receive: Receive, send: Send) -> None:
+        async def send_line(line: bytes) -> None:
+            await send({"type": "http.response.body", "body": line, "more_body": True})
+
+        await send_head(send, response)
+        await self._send_events(number, response.body, _seconds(request), send_line, until_closed(receive))
+        await send({"type": "http.response.body"})
+
+    async def _watch_over_websocket(self, number: int, request: Request, response: Response, take_over: TakeOver) -> None:
+        """Send a message for each event (apiserver, pkg/endpoints/handlers/watch.go). Java's fabric8 client watches so."""
+
+        async def send_line(line: bytes) -> None:
+            socket.send(TEXT, line)
+
+        reader, transport = take_over()
+        socket = WebSocket(reader, transport)
+        try:
+            socket.accept(request.headers)
+            await self._send_events(number, response.body, _seconds(request), send_line, socket.until_closed())
+            socket.send_close()
+        finally:
+            transport.close()
+
+    async def _send_events(
+        self, number: int, watch: OpenWatch, seconds: int, send_line: Callable[[bytes], Awaitable[None]], closed: Awaitable[None]
+    ) -> None:
         """Send the events of a watch until its time is over, the client has gone, or the server stops."""
         changed, loop = asyncio.Event(), asyncio.get_running_loop()
         watch.notify = changed.set
-        connection = asyncio.ensure_future(until_closed(receive))
+        connection = asyncio.ensure_future(closed)
         connection.add_done_callback(lambda _: changed.set())
         self._open.add(changed)
         end = loop.time() + seconds
@@ -116,8 +144,7 @@ class Application:
                 while not (self._is_stopping or connection.done()):
                     changed.clear()
                     for event in self._handler.events(number, watch, with_bookmark=is_due):
-                        line = encoded(event._asdict()) + b"\n"
-                        await send({"type": "http.response.body", "body": line, "more_body": True})
+                        await send_line(encoded(event._asdict()) + b"\n")
                     if watch.has_ended:
                         break
                     if is_due:
@@ -129,7 +156,6 @@ class Application:
             watch.close()
             self._open.discard(changed)
             connection.cancel()
-        await send({"type": "http.response.body"})
 
 
 def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:

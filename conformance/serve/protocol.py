@@ -18,6 +18,12 @@ TakeOver = Callable[[], tuple[asyncio.StreamReader, asyncio.Transport]]
 """Ends HTTP on a connection, and returns its two directions."""
 
 
+def encode_switch(protocol: str, *headers: str) -> bytes:
+    """Return the response that upgrades a connection."""
+    lines = ("HTTP/1.1 101 Switching Protocols", "Connection: Upgrade", f"Upgrade: {protocol}", *headers, "\r\n")
+    return "\r\n".join(lines).encode()
+
+
 class Protocol(HttpToolsProtocol):
     """Writes head, body and end of an answer together."""
 
@@ -52,6 +58,8 @@ class Protocol(HttpToolsProtocol):
 
     def _take_over(self) -> tuple[asyncio.StreamReader, asyncio.Transport]:
         self._upgraded = asyncio.StreamReader()
+        if self.cycle.disconnected:
+            self._upgraded.feed_eof()
         self.cycle.disconnected = True  # so uvicorn expects no response
         return self._upgraded, self.transport
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
+import ssl
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
 import pytest
+import websocket
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
@@ -17,6 +19,7 @@ from kubeproof.conformance.serve import handler
 from kubeproof.conformance.serve.application import Application
 from kubeproof.impl.apiserver import watch
 from tests.conformance.serve.cluster import Cluster
+from tests.conformance.serve.server import served
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -67,6 +70,33 @@ def test_a_watch_has_events_as_they_happen_and_a_bookmark_before_its_end(monkeyp
     path = tmp_path / "run"
     path.write_bytes(server.cluster.run.getvalue())
     assert check_file(str(path), None, Limits()).verdict is Verdict.HOLDS
+
+
+def test_a_watch_over_a_websocket_has_a_message_for_each_event(tmp_path: Path) -> None:
+    with served(tmp_path, "--api-only") as server, server.client() as client:
+
+        def connect(query: str) -> websocket.WebSocket:
+            url = f"wss://{client.host}:{client.port}{MAPS}?watch=1&labelSelector=a&{query}"
+            options = {"context": ssl.create_default_context(cadata=server.certificate)}
+            return websocket.create_connection(url, 30, header=server.headers, sslopt=options, http_no_proxy=["*"])
+
+        socket = connect("")
+        for size in (1, 70_000):
+            value = {"metadata": {"name": f"a{size}", "labels": {"a": ""}}, "data": {"a": "x" * size}}
+            assert server.send(client, "POST", MAPS, value)[0] == 201
+            kind, message = socket.recv_data()
+            assert (kind, json.loads(message)["object"]["data"]) == (websocket.ABNF.OPCODE_TEXT, value["data"])
+        socket.ping("there?")
+        assert socket.recv_data(control_frame=True) == (websocket.ABNF.OPCODE_PONG, b"there?")
+        socket.send_close()
+        assert socket.recv_frame().opcode == websocket.ABNF.OPCODE_CLOSE
+        socket.shutdown()
+
+        socket = connect("timeoutSeconds=1&fieldSelector=metadata.name%3Db")
+        assert socket.recv_frame().opcode == websocket.ABNF.OPCODE_CLOSE
+        socket.shutdown()
+        with pytest.raises(websocket.WebSocketBadStatusException, match="400"):
+            connect("fieldSelector=a%3Db")
 
 
 def test_a_watch_ends_when_its_client_leaves() -> None:
