@@ -81,7 +81,7 @@ def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
         "fault": ", then ".join(describe(each, record.kinds, record.title) for each in first.case.faults) or None,
         "faults": [str(each.case) for each in (first, *(each for each in members if each is not first))],
         "kinds": [*dict.fromkeys(each.case.kinds for each in members)],
-        "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "cluster")])],
+        "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "stub", "cluster")])],
         "diff": [*diff(differences)][:DIFF_LINES_MAX],
         "also": [each.effect for each in others],
         "denied": sorted({*map(request_of, record.denied)}),

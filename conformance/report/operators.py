@@ -66,7 +66,7 @@ def _related(group: Mapping[str, Any]) -> list[str]:
 
 def _writes(timeline: Sequence[Mapping[str, Any]]) -> list[str]:
     """What the user, the operator and the faults have done, from the step of the first fault to the first violation."""
-    events = [each for each in timeline if each["kind"] not in ("log", "cluster")]
+    events = [each for each in timeline if each["kind"] not in ("log", "stub", "cluster")]
     fault = next((number for number, each in enumerate(events) if each["kind"] == "fault"), None)
     if fault is not None:
         step = max((number for number, each in enumerate(events[:fault]) if each["kind"] == "step"), default=0)

@@ -46,12 +46,15 @@ class Log:
         """All entries that were kept, in their order."""
         return tuple(entry for _, entry in sorted([*self._entries, *self._latest]))
 
-    def note(self, kind: Literal["step", "fault", "process", "error", "log"], text: str, replica: Replica | int = 0) -> None:
+    def note(
+        self, kind: Literal["step", "fault", "process", "error", "log", "stub"], text: str, replica: Replica | int = 0
+    ) -> None:
         """Add an entry."""
         step, number = self._cluster.step, replica if isinstance(replica, int) else replica.number
         self._count += 1
-        self._lines[step] += kind in ("log", "error")
-        is_surplus = kind in ("log", "error") and self._lines[step] > LINES_MAX
+        is_line = kind in ("log", "error", "stub")
+        self._lines[step] += is_line
+        is_surplus = is_line and self._lines[step] > LINES_MAX
         entry = Entry(step, len(self._cluster.writes), kind, text, number)
         (self._latest if is_surplus else self._entries).append((self._count, entry))
 

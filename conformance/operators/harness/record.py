@@ -71,13 +71,13 @@ class RecordedRequest(NamedTuple):
 class Entry(NamedTuple):
     """Something that has happened after `position` writes.
 
-    It is a step of the plan, a fault, the start or end of a process, an error response to the operator, a line of its log,
-    or the violation of an invariant by the last write.
+    It is a step of the plan, a fault, the start or end of a process, an error response to the operator, a line of its log
+    or of a stub's, or the violation of an invariant by the last write.
     """
 
     step: int
     position: int
-    kind: Literal["step", "fault", "process", "error", "log", "violation"]
+    kind: Literal["step", "fault", "process", "error", "log", "stub", "violation"]
     text: str
     replica: int = 0
 

@@ -75,7 +75,7 @@ class Stubs:
         return self.processes[target]
 
     def _note_line(self, target: Target, line: str) -> None:
-        self._log.note("log", f"stub of {target.name}: {line}")
+        self._log.note("stub", f"stub of {target.name}: {line}")
 
 
 async def _connect_to_server(target: Target, address: Address) -> socket.socket:

@@ -10,6 +10,7 @@ import os
 import socket
 import ssl
 import sys
+import threading
 import time
 
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -17,7 +18,15 @@ WIDGETS = "/apis/demo.example/v1/namespaces/default/widgets"
 CORE = "/api/v1/namespaces/default"
 
 
+def complain():
+    """A replica of a real database does so in a stub, where it finds no primary."""
+    while True:
+        print("cannot connect to the primary: Network is unreachable", flush=True)
+        time.sleep(0.1)
+
+
 def serve():
+    threading.Thread(target=complain, daemon=True).start()
     users = 0
     with socket.create_server(("", 5432)) as listener:
         while True:

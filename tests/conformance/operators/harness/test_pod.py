@@ -168,6 +168,7 @@ def test_an_operator_that_dials_its_pods(arguments, verdict, tmp_path):
     )
     assert result.verdict == verdict, result.message
     assert verdict == "holds" or "users" in result.message
+    assert not any("stub of a" in line for group in result.groups for line in group.log + group.writes)
 
 
 def test_without_namespaces_it_runs_as_a_plain_process_and_says_what_is_lost(monkeypatch):
