@@ -104,6 +104,8 @@ class Liveness:
         """Assume weak fairness to the calm steps that satisfy `only`, for each value of the parameters that `each` lists."""
         if action in self._fair or action in self._faults:
             raise LanguageError(f"{action} is fair or a fault already")
+        if not isinstance(each, str):
+            raise LanguageError('each: expected the names of parameters in one text, such as "pod node"')
         names = tuple(each.split())
         find_parameters(self._spec.find_action(action), names)
         self._fair[action] = Fair(names, self._restrict(action, only, self._variables), because)
@@ -212,6 +214,8 @@ class Liveness:
     ) -> Theorem:
         if name in self._spec.theorems or name in self._spec.properties:
             raise LanguageError(f"{self._spec.name} declares the property {name} twice")
+        if not isinstance(helpful, Mapping):
+            raise LanguageError('helpful: expected a condition for the name of each action, such as {"work": ENABLED}')
         of_proof = [*self._variables, *self._chosen]
         _check_variables(name, check_formula(when) & goal, self._variables if source else of_proof)
         for part in rank:

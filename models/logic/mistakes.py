@@ -94,6 +94,10 @@ def require_substance(spec: Specification) -> None:
     if not spec.initially:
         raise Mistake("", f"{spec.name} may start in any state: say with `init` in which it starts")
     _require_start(spec)
+    for action in spec.actions.values():
+        # In a theorem, a step without an effect may stand for an attempt that fails.
+        if not action.updates and not spec.theorems:
+            raise Mistake(f"action {action.name}", "it changes nothing: state its effect with do.add, do.remove or do.assign")
     for each in spec.invariants():
         valid = Obligation(FOLLOWS, each.name, each.variables, {}, each.holds())
         if prove(valid, Translator(), [Try(0.2)]).status is Status.PROVED:

@@ -552,6 +552,8 @@ class Specification:
 
     def find_action(self, name: str) -> Action:
         """Return the action with this name."""
+        if not isinstance(name, str):
+            raise LanguageError('expected the name of an action in quotes, such as "crash"')
         if name not in self.actions:
             raise LanguageError(f"{self.name} has no action {name}")
         return self.actions[name]

@@ -1,6 +1,7 @@
 """Users' specifications: bugs are found, true properties are proven, and mistakes get their line."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -229,3 +230,31 @@ def test_python_takes_a_file(tmp_path):
     (tmp_path / "mine.py").write_text(HEAD + LOCK)
     [result] = kubeproof.prove(tmp_path / "mine.py", only="alone")
     assert "@s.invariant" in result.require("alone").strengthening
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        (QUEUE.replace('stop("submit")', "stop(submit)"), "the name of an action in quotes"),
+        (QUEUE.replace('each="n"', 'each=("n",)'), "each: expected the names of parameters"),
+        (QUEUE.replace('{"work": lambda n: a(n)}', '["work"]'), "helpful: expected a condition"),
+        (LOCK + "@s.action\ndef forgotten(do, n: Node):\n    a(n)\n", "action forgotten: it changes nothing"),
+    ],
+    ids=["action", "each", "helpful", "no effect"],
+)
+def test_a_slip_of_a_newcomer_is_explained(prove, text, says):
+    [result] = prove(HEAD + text).values()
+    assert result.verdict == "invalid"
+    assert says in result.message
+
+
+def test_the_theorem_of_the_reference_page_holds(prove):
+    page = (Path(__file__).parents[3] / "docs/reference/language.md").read_text()
+    theorem = page.partition("```py\n")[2].partition("```")[0]
+    actions = (
+        QUEUE.partition("live =")[0]
+        .removeprefix("s.finite(Node)\n")
+        .replace("work(do, n: Node):", "work(do, j: Node):\n    n = j")
+    )
+    queue = HEAD + actions.replace("b(n) >> a(n)", "iff(a(n), b(n))") + "queue, Job, waits = s, Node, a\n"
+    assert prove(queue + theorem)["done"].verdict == "holds"
