@@ -99,7 +99,8 @@ class _Collector(NamedTuple):
 
 def _read_collector(state: Any) -> _Collector | None:
     """Return None if it does not run. An object counts as queued during its sync, and while a new reference is on its way."""
-    managing: Managing = state.before if isinstance(state, Suspended) else state
+    managing = state.before if isinstance(state, Suspended) else state
+    assert isinstance(managing, Managing)
     if managing.workers is None:
         return None
     cache = [(resource.everywhere, json.loads(text)) for resource, objects in managing.workers.view for _, text in objects]
