@@ -188,9 +188,7 @@ def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) ->
     for name in AT_REST if outcome.is_blocked else ():
         if properties.get(name) is Verdict.HOLDS:
             del properties[name]
-            not_judged[name] = (
-                "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
-            )
+            not_judged[name] = "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
     unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 
