@@ -5,5 +5,5 @@ bugs: [released_pods_deleted]
 expected: violated
 property: released_pods_stay
 distinct:
-  - {size: {}, states: 50}
+  - {size: {}, states: 56}
 bug: {refused_by: {ownership: delete_controlled.is_controller}}

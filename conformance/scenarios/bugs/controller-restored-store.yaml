@@ -4,5 +4,5 @@ options: {cluster: restored-store}
 expected: violated
 property: replicas_come_back
 distinct:
-  - {size: {}, states: 23}
+  - {size: {}, states: 64}
 bug: {reference: "k/k#118501, etcd#16028", control: {cluster: restored-store-noticed}}

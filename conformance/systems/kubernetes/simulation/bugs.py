@@ -59,6 +59,7 @@ FOUND = (
     Found("own_writes_not_awaited", "late_events", 5, "replicas_not_exceeded"),
     Found("past_readiness_trusted", "late_events", 7, "pods_in_order", workload="databases"),
     Found("pending_reservations_freed", "quick_restart,slow_disk", 8, "unique_cluster_ip", workload="scripts"),
+    Found("pod_events_ignored", "node_failure", 1, "convergence"),
     Found("pods_deleted_by_name", "late_server", 7, "pods_end_first"),
     Found("pods_forgotten_with_node", "node_replacement", 1, "spread_over_nodes"),
     Found("pods_marked_once", "unfinished_work", 2, "convergence", workload="losses"),
