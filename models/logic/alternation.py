@@ -56,7 +56,7 @@ def _edges(name: str, formula: Formula) -> tuple[Edge, ...]:
 
 
 def _function_edges(formula: Formula) -> Iterator[Edge]:
-    for symbol in set(symbols_of(formula)):
+    for symbol in sorted(set(symbols_of(formula)), key=lambda each: each.name):
         if isinstance(symbol, Function):
             yield from (Edge(sort, symbol.result, f"function {symbol.name}") for sort in symbol.sorts)
 
@@ -79,9 +79,8 @@ def _alternations(formula: Expression, positive: bool, bound: Dependencies, wher
                 # the witness depends only on the variables that occur free in the formula
                 outer = frozenset[Variable]().union(*(bound.get(each, frozenset()) for each in free_variables(formula)))
                 own = dict.fromkeys(formula.variables, outer)
-                yield from (
-                    Edge(each.sort, inner.sort, f"alternation in {where}") for each in outer for inner in formula.variables
-                )
+                for each in sorted(outer, key=lambda variable: name_of(variable.sort)):
+                    yield from (Edge(each.sort, inner.sort, f"alternation in {where}") for inner in formula.variables)
             yield from _alternations(formula.body, positive, {**bound, **own}, where)
         case _:
             # conditions inside terms occur with both polarities
