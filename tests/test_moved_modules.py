@@ -12,9 +12,10 @@ from typing import Any
 import pytest
 
 import kubeproof
+from kubeproof._moved import MOVED, RENAMED
 from kubeproof.impl import election, raft, store
 
-ELSEWHERE = {old: new for old, new in kubeproof.MOVED.items() if not new.startswith(f"{old}.")}
+ELSEWHERE = {old: new for old, new in MOVED.items() if not new.startswith(f"{old}.")}
 
 
 @pytest.mark.parametrize(("old", "new"), ELSEWHERE.items())
@@ -22,11 +23,11 @@ def test_old_names_are_the_modules_of_today(old: str, new: str) -> None:
     assert import_module(f"kubeproof.{old}") is import_module(f"kubeproof.{new}")
 
 
-@pytest.mark.parametrize("new", kubeproof.RENAMED)
+@pytest.mark.parametrize("new", RENAMED)
 def test_renamed_names_are_in_modules_of_old_names(new: str) -> None:
     old, moved = max(((old, today) for old, today in ELSEWHERE.items() if new.startswith(today)), key=lambda pair: len(pair[1]))
     module = import_module(f"kubeproof.{old}{new.removeprefix(moved)}")
-    for before, today in kubeproof.RENAMED[new].items():
+    for before, today in RENAMED[new].items():
         assert getattr(module, before) is getattr(module, today)
 
 

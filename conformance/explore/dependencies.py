@@ -12,11 +12,11 @@ from collections.abc import Iterable, Iterator
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubeproof import moved_to
+from kubeproof._moved import moved_to
 
 PACKAGE = Path(__file__).parents[2]
-START = PACKAGE / "__init__.py"
-"""It imports commands when its functions are called, which no system does."""
+START = (PACKAGE / "__init__.py", PACKAGE / "_moved.py")
+"""These import by computed names, but only commands, which no system calls, and moved modules, which `moved_to` finds."""
 ENGINE = PACKAGE / "conformance/explore"
 EVERYTHING = tuple(PACKAGE / name for name in ("impl", "conformance/nodes", "conformance/scenarios", "conformance/systems"))
 """The folders that count if a module computes the names of those that it imports."""
@@ -35,7 +35,7 @@ def files_of(code: Iterable[Path]) -> list[Path]:
     waiting = [*code]
     while waiting:
         path = waiting.pop()
-        if path in found or path == START:
+        if path in found or path in START:
             continue
         found.add(path)
         if is_installed(path):

@@ -54,7 +54,8 @@ def test_a_change_in_what_a_compiled_function_calls_is_noticed(tmp_path: Path) -
     package = tmp_path / "kubeproof"
     for name in ("conformance", "impl", "models"):
         shutil.copytree(ROOT / name, package / name, ignore=shutil.ignore_patterns("__pycache__"))
-    shutil.copy(ROOT / "__init__.py", package)
+    for name in ("__init__.py", "_moved.py"):
+        shutil.copy(ROOT / name, package)
     explore = COMMAND, "explore", "--json", "two-phase-commit"
     done = run(tmp_path, *explore)
     assert json.loads(done.stdout)["distinct"] == 288
