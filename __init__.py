@@ -1,11 +1,11 @@
 """kubeproof: a formal model, a reference and a conformance harness for Kubernetes-style control planes.
 
-`check`, `explore`, `manifests`, `prove`, `simulate` and `schedule` do what the commands of these names do, and return typed
-results. `serve` runs a cluster for tests, and `operator` tests an unmodified operator with faults.
+`check`, `explore`, `manifests`, `prove`, `simulate` and `schedule` run the engines of the commands of these names, and return
+typed results. `serve` runs a cluster for tests, and `operator` tests an unmodified operator with faults.
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
-Modules that have moved are still imported by their old names: `_moved.py` says where they are.
+docs/reference/python.md lists all that is public. Modules that have moved keep their old names through `_moved.py`.
 """
 
 from __future__ import annotations
@@ -17,24 +17,66 @@ from typing import TYPE_CHECKING, Any
 from kubeproof._moved import install_finder
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.explore.system import Event, Message, Model, Network, Property, Step
+    from kubeproof.conformance.explore.system import (
+        Event,
+        Eventually,
+        JointEvent,
+        Message,
+        Model,
+        Network,
+        Property,
+        Recoverable,
+        Step,
+        Symmetry,
+    )
     from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
     from kubeproof.conformance.library.operators import operator
+    from kubeproof.conformance.library.outcomes import (
+        Bound,
+        Checked,
+        Evidence,
+        Examined,
+        Explored,
+        Group,
+        Outcome,
+        Placed,
+        Proved,
+        Refusal,
+        Simulated,
+        Tested,
+    )
     from kubeproof.conformance.library.served import serve
-    from kubeproof.conformance.run.verdict import InvalidInput
+    from kubeproof.conformance.run.verdict import InvalidInput, Verdict
     from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
 
 IMPORTED_AT = time.time()
 """Files that are newer may differ from the code that runs."""
 
 __all__ = [
+    "Bound",
+    "Checked",
     "Event",
+    "Eventually",
+    "Evidence",
+    "Examined",
+    "Explored",
+    "Group",
     "InvalidInput",
+    "JointEvent",
     "Message",
     "Model",
     "Network",
+    "Outcome",
+    "Placed",
     "Property",
+    "Proved",
+    "Recoverable",
+    "Refusal",
+    "Simulated",
     "Step",
+    "Symmetry",
+    "Tested",
+    "Verdict",
     "check",
     "explore",
     "manifests",
@@ -46,12 +88,28 @@ __all__ = [
     "simulate",
 ]
 
+_OF_MODELS = ("Event", "Eventually", "JointEvent", "Message", "Model", "Network", "Property", "Recoverable", "Step", "Symmetry")
+_OF_RESULTS = (
+    "Bound",
+    "Checked",
+    "Evidence",
+    "Examined",
+    "Explored",
+    "Group",
+    "Outcome",
+    "Placed",
+    "Proved",
+    "Refusal",
+    "Simulated",
+    "Tested",
+)
 _DEFINED_IN = {
     **dict.fromkeys(("check", "explore", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
-    **dict.fromkeys(("Event", "Message", "Model", "Network", "Property", "Step"), "conformance.explore.system"),
+    **dict.fromkeys(_OF_MODELS, "conformance.explore.system"),
+    **dict.fromkeys(_OF_RESULTS, "conformance.library.outcomes"),
+    **dict.fromkeys(("InvalidInput", "Verdict"), "conformance.run.verdict"),
     "operator": "conformance.library.operators",
     "serve": "conformance.library.served",
-    "InvalidInput": "conformance.run.verdict",
     "operator_model": "conformance.systems.kubernetes.model.operator",
 }
 

@@ -13,7 +13,7 @@ from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, guarantees, language, raft, scenarios, specifications
+from tools.manual import bugs, commands, guarantees, language, python, raft, scenarios, specifications
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -48,6 +48,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/language.md": {"language": language.sections},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
     | {"guarantees": guarantees.guarantees},
+    "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
     "reference/scenarios.md": {"scenarios": scenarios.sections},
     "reference/simulations.md": {
         "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),

@@ -1,0 +1,210 @@
+"""Modules that have moved are still imported by their old names: MOVED says where they are, and an import hook loads them."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from importlib import import_module
+from importlib.abc import InspectLoader, MetaPathFinder
+from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
+from pathlib import Path
+from types import CodeType, ModuleType
+
+MOVED = {
+    "testing": "conformance.library.testing",
+    "conformance.scenarios.own_file": "conformance.explore.own_file",
+    "impl.mistakes": "impl.bugs",
+    "impl.cluster.faults": "impl.cluster.bugs",
+    "impl.election.faults": "impl.election.bugs",
+    "impl.etcd.faults": "impl.etcd.bugs",
+    "impl.raft.faults": "impl.raft.bugs",
+    "impl.store.faults": "impl.store.bugs",
+    "conformance.cli.comparison": "conformance.cli.compare",
+    "conformance.cli.exploration": "conformance.cli.explore",
+    "conformance.cli.proofs": "conformance.cli.prove",
+    "conformance.limits": "conformance.run.limits",
+    "conformance.ndjson": "conformance.run.ndjson",
+    "conformance.verdict": "conformance.run.verdict",
+    "conformance.trace": "conformance.check",
+    "conformance.trace.run": "conformance.run.run",
+    "conformance.trace.raft": "conformance.systems.raft.trace",
+    "conformance.trace.raft_events": "conformance.systems.raft.trace.raft_events",
+    "conformance.trace.etcd_raft": "conformance.systems.raft.trace.etcd_raft",
+    "conformance.answers": "conformance.systems.store.answers",
+    "conformance.interaction": "conformance.systems.raft.interaction",
+    "conformance.simulation": "conformance.systems.raft.simulation",
+    "conformance.simulation.scenarios": "conformance.systems.raft.simulation.schedules",
+    "conformance.bindings": "conformance.systems",
+    "conformance.bindings.backup": "conformance.systems.backup.model",
+    "conformance.bindings.election": "conformance.systems.election.model",
+    "conformance.bindings.etcd": "conformance.systems.etcd.model",
+    "conformance.bindings.lease": "conformance.systems.lease.model",
+    "conformance.bindings.raft": "conformance.systems.raft.model",
+    "conformance.bindings.store": "conformance.systems.store.model",
+    "conformance.bindings.watch": "conformance.systems.watch.model",
+    "conformance.refinement.backup": "conformance.systems.backup.refinement",
+    "conformance.refinement.election": "conformance.systems.election.refinement",
+    "conformance.refinement.mvcc": "conformance.systems.store.refinement",
+    "conformance.refinement.lease": "conformance.systems.lease.refinement.lease",
+    "conformance.refinement.lease_steps": "conformance.systems.lease.refinement.steps",
+    "conformance.refinement.lease_views": "conformance.systems.lease.refinement.views",
+    "conformance.refinement.watch": "conformance.systems.watch.refinement.watch",
+    "conformance.refinement.watch_steps": "conformance.systems.watch.refinement.steps",
+    "conformance.refinement.watch_views": "conformance.systems.watch.refinement.views",
+    "conformance.refinement.raft": "conformance.systems.raft.refinement.raft",
+    "conformance.refinement.membership": "conformance.systems.raft.refinement.membership",
+    "conformance.refinement.reads": "conformance.systems.raft.refinement.reads",
+    "conformance.refinement.binding": "conformance.refinement.maps",
+    "conformance.refinement.refine": "conformance.scenarios.refine",
+    "conformance.replay": "conformance.scenarios.replay",
+    "conformance.verify": "conformance.scenarios.verify",
+    "conformance.bugs": "conformance.scenarios.track_record",
+    "conformance.nodes.compare": "conformance.scenarios.compare",
+    "conformance.adapters": "conformance.nodes",
+    "conformance.adapters.nodes": "conformance.nodes.catalogue",
+    "conformance.adapters.etcd": "conformance.record.etcd",
+    "conformance.adapters.etcd.answers": "conformance.record.etcd.client",
+    "conformance.adapters.etcd.gateway": "conformance.record.etcd.client",
+    "conformance.adapters.etcd.websocket": "conformance.record.etcd.client",
+    "conformance.adapters.pysyncobj.over_tcp": "conformance.cli.over_tcp",
+    "conformance.scenarios.systems": "conformance.catalogue",
+    "conformance.scenarios.systems.cluster": "conformance.nodes.models.cluster",
+    "conformance.scenarios.systems.raft_nodes": "conformance.nodes.models.raft_nodes",
+    "conformance.scenarios.systems.register": "conformance.systems.examples.register",
+    "conformance.scenarios.systems.two_phase_commit": "conformance.systems.examples.two_phase_commit",
+    "conformance.systems.control_plane": "conformance.systems.kubernetes.model",
+    "conformance.systems.control_plane.refinement": "conformance.systems.kubernetes.refinement",
+    "conformance.systems.cluster": "conformance.systems.kubernetes.simulation",
+    "conformance.systems.kubernetes": "conformance.systems.kubernetes.logs",
+    "conformance.systems.apiserver": "conformance.systems.kubernetes.answers.apiserver",
+    "conformance.systems.scheduler": "conformance.systems.kubernetes.answers.scheduler",
+    "conformance.systems.controllers": "conformance.systems.kubernetes.answers.controllers",
+    "conformance.systems.kubernetes.manifests.inputs.reading": "conformance.systems.kubernetes.manifests.reading",
+    "conformance.systems.kubernetes.manifests.inputs.accepted": "conformance.systems.kubernetes.manifests.accepted",
+    "conformance.systems.kubernetes.manifests.inputs": "conformance.systems.kubernetes.inputs",
+    "conformance.systems.kubernetes.answers.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
+    "conformance.systems.kubernetes.scripted.rules": "conformance.systems.kubernetes.rules",
+    "conformance.systems.kubernetes.scripted.fields": "conformance.systems.kubernetes.objects.fields",
+    "conformance.systems.kubernetes.scripted.history": "conformance.systems.kubernetes.objects.history",
+    "conformance.systems.kubernetes.sentences": "conformance.systems.kubernetes.objects.sentences",
+    "conformance.systems.kubernetes.driver": "conformance.systems.kubernetes.host.driver",
+    "conformance.systems.kubernetes.libraries": "conformance.systems.kubernetes.host.libraries",
+    "conformance.systems.kubernetes.answers.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
+    "conformance.systems.apiserver.yaml_bodies": "conformance.systems.kubernetes.inputs.yaml_bodies",
+    "conformance.systems.controllers.cluster": "conformance.systems.kubernetes.host.cluster",
+    "conformance.systems.kubernetes.amounts": "conformance.systems.kubernetes.objects.amounts",
+    "conformance.systems.kubernetes.logs.amounts": "conformance.systems.kubernetes.objects.amounts",
+    "conformance.systems.kubernetes.refinement.scripted.abstraction": "conformance.systems.kubernetes.refinement.abstraction",
+    "conformance.systems.kubernetes.refinement.scripted.job": "conformance.systems.kubernetes.refinement.job",
+    "conformance.systems.kubernetes.refinement.scripted.surge": "conformance.systems.kubernetes.refinement.surge",
+    "conformance.systems.kubernetes.refinement.failover.job": "conformance.systems.kubernetes.refinement.job",
+    "conformance.systems.kubernetes.refinement.failover.surge": "conformance.systems.kubernetes.refinement.surge",
+    "impl.cluster.control_plane": "impl.control_plane",
+    "impl.apiserver.registry.strategy": "impl.apiserver.strategy",
+    "impl.apiserver.registry.pod_eviction": "impl.apiserver.actions.eviction",
+    "impl.apiserver.registry.pod_streams": "impl.apiserver.actions.streams",
+    "impl.apiserver.registry.scale": "impl.apiserver.actions.scale",
+    "impl.apiserver.registry.service_account_token": "impl.apiserver.actions.token_request",
+    "impl.apiserver.registry.subresources": "impl.apiserver.actions.subresources",
+    "conformance.run.records": "conformance.systems.etcd.histories.records",
+    "models.logic.parallel": "conformance.workers.processes",
+    "conformance.nodes.ways": "conformance.nodes.random_walks",
+    "conformance.nodes.words": "conformance.nodes.encoding",
+    "conformance.adapters.etcd.beside": "conformance.record.etcd.differential",
+    "conformance.record.etcd.beside": "conformance.record.etcd.differential",
+    "conformance.systems.control_plane.flat": "conformance.systems.kubernetes.model.normalization",
+    "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
+    # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
+    "conformance.proofs.pages": "conformance.proofs.describe",
+    "conformance.simulation.record_traces": "conformance.systems.raft.simulation.demonstrate",
+    "conformance.simulation.tables": "conformance.systems.raft.simulation.options",
+    "conformance.trace.schema": "conformance.systems.raft.trace.raft_events",
+}
+"""Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
+
+RENAMED = {
+    "conformance.nodes.random_walks": {
+        "Ways": "RandomWalks",
+        "Wandering": "WalkingCluster",
+        "UNDER_WAY": "IN_FLIGHT_MAX",
+        "begun": "started",
+        "beyond": "unbounded",
+    },
+    "conformance.record.etcd.differential": {"Beside": "Differential"},
+    "conformance.systems.kubernetes.model.lazy_delivery": {"Unhurried": "LazyDelivery"},
+    "conformance.systems.kubernetes.model.programs": {"Busy": "Suspended", "Informed": "Notification"},
+}
+"""Old names and new ones inside of modules that have moved. A module gets the old ones when it is imported by its old name."""
+
+
+def moved_to(name: str) -> str | None:
+    """Where the module of this name is today; None if it has not moved."""
+    package, _, old = name.partition(".")
+    inside = ""
+    while package == "kubeproof" and old:
+        if old in MOVED:
+            # A folder that has moved into a subfolder of its own is still there, with other modules.
+            is_moved = not _exists(old + inside) and _exists(MOVED[old] + inside)
+            return f"{package}.{MOVED[old]}{inside}" if is_moved else None
+        old, _, last = old.rpartition(".")
+        inside = f".{last}{inside}"
+    return None
+
+
+def _exists(module: str) -> bool:
+    path = Path(__file__).parent.joinpath(*module.split("."))
+    return (path / "__init__.py").exists() or path.with_suffix(".py").exists()
+
+
+def _add_old_names(module: ModuleType) -> None:
+    for old, new in RENAMED.get(module.__name__.removeprefix("kubeproof."), {}).items():
+        setattr(module, old, getattr(module, new))
+
+
+class _MovedFinder(MetaPathFinder):
+    def find_spec(self, name: str, _path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
+        today = moved_to(name)
+        found = None if today is None else find_spec(today)
+        if found is None:
+            return None
+        return ModuleSpec(name, _MovedLoader(found), origin=found.origin, is_package=found.submodule_search_locations is not None)
+
+
+class _MovedLoader(InspectLoader):
+    """Loads the module itself, not a copy: what is changed or compared under one name is so under the other."""
+
+    def __init__(self, found: ModuleSpec) -> None:
+        self._found = found
+
+    def create_module(self, _spec: ModuleSpec) -> ModuleType:
+        return import_module(self._found.name)
+
+    def exec_module(self, module: ModuleType) -> None:
+        assert module.__spec__ is not None
+        old, new = module.__spec__.name, self._found.name
+        module.__spec__ = self._found  # the import system has replaced it
+        _add_old_names(module)
+        if not hasattr(module, "__path__"):
+            module.__path__ = []  # a package that is a file today: its modules have moved elsewhere
+        # The import system binds a module that it loads to its package. To do so again, under the old name, would hide what the
+        # package itself binds to that name: bindings.raft.model is a module, and a function of bindings.raft.
+        for name, loaded in list(sys.modules.items()):
+            if name.startswith(f"{new}.") and moved_to(inside := old + name.removeprefix(new)) == name:
+                sys.modules.setdefault(inside, loaded)
+                _add_old_names(loaded)
+
+    def get_code(self, _fullname: str) -> CodeType | None:
+        """The code, for `python -m`."""
+        assert isinstance(self._found.loader, InspectLoader)
+        return self._found.loader.get_code(self._found.name)
+
+    def get_source(self, _fullname: str) -> str | None:
+        """The text, for tracebacks."""
+        assert isinstance(self._found.loader, InspectLoader)
+        return self._found.loader.get_source(self._found.name)
+
+
+def install_finder() -> None:
+    """Let imports find the modules by their old names."""
+    sys.meta_path.insert(0, _MovedFinder())
