@@ -1,0 +1,13 @@
+"""The operating systems on which kubeproof runs. This module imports nothing that another one lacks."""
+
+from __future__ import annotations
+
+import sys
+from importlib.util import find_spec
+
+UNSUPPORTED = "kubeproof runs on Linux and macOS; on Windows, install it in WSL 2 or in a Linux container"
+
+
+def is_supported() -> bool:
+    """Return whether this system has POSIX, whose forks, process groups, file locks and resource usage kubeproof needs."""
+    return sys.platform != "win32" and all(map(find_spec, ("fcntl", "resource")))
