@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
+from kubeproof.conformance.run.children import exit_with_parent
 
 AT_ONCE = 32
 """The maximum number of queries that a process is given at once."""
@@ -183,6 +184,7 @@ class Askers:
 
     def _serve(self, parent: Channel, others: Sequence[Channel]) -> None:
         """The main loop of a child. It closes inherited pipe ends, so that every pipe is closed when the parent exits."""
+        exit_with_parent()
         for other in others:
             other.close()
         gc.freeze()  # collections would copy the memory that this process shares with its parent

@@ -21,6 +21,7 @@ from types import ModuleType
 from typing import NamedTuple
 
 from kubeproof.conformance.run.cache import cache_folder
+from kubeproof.conformance.run.children import start_command
 
 
 class NotInstalled(Exception):
@@ -109,12 +110,14 @@ def fresh_folder(parent: Path) -> Iterator[Path]:
 
 def run_installer(command: Sequence[str], folder: Path | None = None) -> None:
     """Run a command without showing its output. Raises CannotBeInstalled with the line that says why it failed."""
-    done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if done.returncode != 0:
-        lines = [line.strip() for line in done.stderr.splitlines() if line.strip()]
+    nothing = subprocess.DEVNULL
+    with start_command(command, cwd=folder, stdin=nothing, stdout=nothing, stderr=subprocess.PIPE) as process:
+        _, stderr = process.communicate()
+    if process.returncode != 0:
+        lines = [line.strip() for line in stderr.decode(errors="replace").splitlines() if line.strip()]
         errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]  # pip adds hints after them
         of_cargo = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")][:1]  # its causes follow
-        raise CannotBeInstalled((errors or of_cargo or lines or [f"{command[0]} exited with code {done.returncode}"])[-1])
+        raise CannotBeInstalled((errors or of_cargo or lines or [f"{command[0]} exited with code {process.returncode}"])[-1])
 
 
 def _python_with_pip(folder: Path) -> str:

@@ -1,6 +1,6 @@
 """Runs a program that responds to lines with lines, within limits of time and size, and always ends it.
 
-A guard process kills the program when this process ends for any reason, since a program that hangs would not notice.
+A watchdog kills the program when this process ends for any reason, since a program that hangs would not notice.
 """
 
 from __future__ import annotations
@@ -9,13 +9,13 @@ import os
 import select
 import signal
 import subprocess
-import sys
 import time
 import weakref
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO
 
+from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.trace.violation import shortened
 
@@ -23,8 +23,6 @@ LINE_BYTES_MAX = 1 << 20
 READ_BYTES = 1 << 16
 WORDS_BYTES_MAX = 1 << 14
 STOP_S = 1.0
-GUARD = "import os, signal, sys; os.read(0, 1); os.killpg(int(sys.argv[1]), signal.SIGKILL)"
-"""The code of the guard. Its input ends when this process ends. `_stop` ends the guard, too."""
 
 
 class Process:
@@ -51,7 +49,7 @@ class Process:
             )
         except OSError as problem:
             raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}") from problem
-        self._stopping = weakref.finalize(self, _stop, self._child, _guard(self._child.pid), os.getpid())
+        self._stopping = weakref.finalize(self, _stop, self._child, Watchdog(self._child.pid), os.getpid())
         self._stdin, self._stdout, self._stderr = [pipe.fileno() for pipe in _pipes(self._child)]
         self._poll = select.poll()
         for pipe in (self._stdin, self._stdout, self._stderr):
@@ -144,33 +142,19 @@ class Process:
         return f"exited with code {code}" if code >= 0 else f"was killed by {signal.Signals(-code).name}"
 
 
-def _guard(child: int) -> subprocess.Popen[bytes]:
-    """Start the guard in a session of its own, so that Ctrl-C does not end it."""
-    return subprocess.Popen(
-        [sys.executable, "-IS", "-c", GUARD, str(child)],
-        bufsize=0,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL,
-        start_new_session=True,
-    )
-
-
-def _stop(child: subprocess.Popen[bytes], guard: subprocess.Popen[bytes], starter: int) -> None:
-    """End the program and its guard. Does nothing in a process that was forked from the one that has started them."""
+def _stop(child: subprocess.Popen[bytes], watchdog: Watchdog, starter: int) -> None:
+    """End the program and its watchdog. Does nothing in a process that was forked from the one that has started them."""
     if os.getpid() != starter:
         return
     stdin, stdout, stderr = _pipes(child)
     stdin.close()
     with suppress(subprocess.TimeoutExpired):
         child.wait(STOP_S)
-    with suppress(ProcessLookupError, PermissionError):  # the process group is empty
-        os.killpg(child.pid, signal.SIGKILL)
+    watchdog.send_signal(signal.SIGKILL)
     child.wait()
     stdout.close()
     stderr.close()
-    guard.kill()
-    guard.communicate()
+    watchdog.close()
 
 
 def _pipes(child: subprocess.Popen[bytes]) -> tuple[IO[bytes], IO[bytes], IO[bytes]]:

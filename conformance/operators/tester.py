@@ -10,8 +10,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from multiprocessing import parent_process
-from multiprocessing.process import BaseProcess
-from threading import Thread
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.operators import states
@@ -203,14 +201,8 @@ class _Judge(InvariantJudge):
 
 
 def _become_worker() -> None:
-    """Set up a forked process. It ends as soon as the campaign is killed, and the harness's guard then ends the operator."""
-
-    def wait(parent: BaseProcess) -> None:
-        parent.join()
-        os._exit(1)
-
-    if parent := parent_process():
-        Thread(target=wait, args=(parent,), daemon=True).start()
+    """Tune a forked process for running tests."""
+    if parent_process():
         gc.freeze()  # a collection would copy all inherited memory
         gc.set_threshold(*GARBAGE_THRESHOLDS)
         SSLProtocol.max_size = TLS_BUFFER

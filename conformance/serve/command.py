@@ -12,6 +12,7 @@ from math import inf
 from types import FrameType
 from typing import NamedTuple
 
+from kubeproof.conformance.run.children import is_in_foreground, start_command
 from kubeproof.conformance.run.verdict import InvalidInput
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -30,10 +31,9 @@ class Ended(NamedTuple):
 def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended:
     """Run a command, and pass signals on to it. Raises InvalidInput.
 
-    It gets its own process group, which is killed at the end. In the foreground of a terminal it stays in ours: only that
-    group may read from the terminal, which also sends Ctrl-C to all of it.
+    In the foreground of a terminal it shares our process group, so it gets Ctrl-C without our help.
     """
-    is_interactive = _is_in_foreground()
+    is_interactive = is_in_foreground()
     received: list[int] = []
 
     def on_signal(number: int, _frame: FrameType | None) -> None:
@@ -43,11 +43,10 @@ def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended
     handled = [number for number in SIGNALS if signal.getsignal(number) is not signal.SIG_IGN]
     before = {number: signal.signal(number, on_signal) for number in handled}
     try:
-        try:
-            process = subprocess.Popen(command, env=environment, process_group=None if is_interactive else 0)
-        except OSError as error:
-            raise InvalidInput(command[0], None, f"cannot run the command: {error.strerror}") from None
-        code = _wait(process, received, has_group=not is_interactive)
+        with start_command(command, env=environment) as process:
+            code = _wait(process, received, has_group=not is_interactive)
+    except OSError as error:
+        raise InvalidInput(command[0], None, f"cannot run the command: {error.strerror}") from None
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
@@ -68,11 +67,3 @@ def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: b
             process.wait(POLL_S)
     send(signal.SIGKILL)
     return process.wait()
-
-
-def _is_in_foreground() -> bool:
-    try:
-        with open("/dev/tty", "rb", buffering=0) as terminal:
-            return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()
-    except OSError:
-        return False

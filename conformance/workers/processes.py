@@ -10,6 +10,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
+from kubeproof.conformance.run.children import exit_with_parent
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.conformance.workers.pool import Pool
 
@@ -86,6 +87,7 @@ def _serve(work: Callable[[Any], Any], connection: Connection, inherited: Iterab
     The worker closes the inherited copies of the parent's ends of pipes. Otherwise no pipe would ever count as closed.
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C reaches the parent too, which ends its workers
+    exit_with_parent()
     for each in inherited:
         each.close()
     with suppress(EOFError, ConnectionError):  # a parent that is killed with unread results resets the connection

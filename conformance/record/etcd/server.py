@@ -23,6 +23,7 @@ import urllib3
 
 from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
 from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.run.children import Watchdog
 from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0
@@ -44,6 +45,7 @@ class Member:
     folder: Path
     arguments: tuple[str, ...]
     process: subprocess.Popen[bytes] | None = None
+    _watchdog: Watchdog | None = None
 
     def client(self, limit_s: float = REQUEST_S) -> Client:
         """Make a client of it."""
@@ -62,9 +64,19 @@ class Member:
     def start(self) -> None:
         """Start the process on its data. It may not answer yet."""
         with self._log.open("ab") as log, uninterrupted():
+            self.close()
             self.process = subprocess.Popen(
                 self.arguments, env=environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
             )
+            self._watchdog = Watchdog(self.process.pid)
+
+    def close(self) -> None:
+        """Kill the process if it runs, even if it is paused, and end its watchdog."""
+        if self.runs:
+            self.kill()
+        if self._watchdog:
+            self._watchdog.close()
+            self._watchdog = None
 
     def wait_until_healthy(self, limit_s: float = START_S) -> None:
         """Wait until it answers as part of a cluster with a leader. Raises EtcdFailed."""
@@ -186,8 +198,7 @@ def running(binary: str, members: int = 1, more: Sequence[str] = ()) -> Iterator
     finally:
         with uninterrupted():
             for member in cluster.members:
-                if member.runs:
-                    member.kill()  # also ends one that is paused
+                member.close()
             shutil.rmtree(folder, ignore_errors=True)
 
 

@@ -17,6 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
@@ -122,14 +123,10 @@ def run_command(command: str, limits: Limits) -> Printed:
 def _run(arguments: Sequence[str], limits: Limits, variables: Mapping[str, str], given: bytes = b"") -> bytes:
     pipe = subprocess.PIPE
     try:
-        process = subprocess.Popen(arguments, stdin=pipe, stdout=pipe, stderr=pipe, env={**os.environ, **variables})
+        with start_command(arguments, stdin=pipe, stdout=pipe, stderr=pipe, env={**os.environ, **variables}) as process:
+            output, errors = _communicate(process, given, limits)
     except OSError as error:
         raise InvalidInput(arguments[0], None, f"cannot run the command: {error.strerror}") from None
-    with process:
-        try:
-            output, errors = _communicate(process, given, limits)
-        finally:
-            process.kill()
     if process.returncode:
         said = " ".join(errors.decode(errors="replace").split())
         said = said[max(0, said.find("Error: ")) :]  # Warnings come first.
