@@ -5,11 +5,10 @@ They go to stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-import sys
-
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
 from kubeproof.conformance.cli.sarif import LEVELS, relative
 from kubeproof.conformance.report.results import event_of
+from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 from kubeproof.conformance.run.verdict import Result
 
 ESCAPED = {"%": "%25", "\r": "%0D", "\n": "%0A"}
@@ -26,7 +25,8 @@ def annotate(result: Result) -> None:
         properties = {"file": relative(path), "line": str(line), "title": title + event}
         shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
         text = (finding.message or finding.subject) + story_of(finding)
-        print(f"::{level} {shown}::{_escaped(text, ESCAPED)}", file=sys.stderr, flush=True)
+        command = escape(f"{level} {shown}::{_escaped(text, ESCAPED)}")
+        print(f"::{command}", file=get_unescaped_stderr(), flush=True)
 
 
 def _escaped(text: str, escaped: dict[str, str]) -> str:

@@ -16,6 +16,7 @@ from kubeproof.conformance.report.hazards import summary_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
 from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}
@@ -30,7 +31,7 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     for result, outcome in zip(results, outcomes, strict=True):
         name, time = printable(title_of(result)), f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
-        text = "\n".join(map(click.unstyle, _lines(result)))
+        text = escape("\n".join(map(click.unstyle, _lines(result))))
         if (first := findings_of(result)[0]) is not result:
             path, line = place_of(first)
             case.attrib |= {"file": printable(relative(path)), "line": str(line)}

@@ -26,7 +26,7 @@ from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.cli.interaction import interaction
 from kubeproof.conformance.cli.manifests import manifests
 from kubeproof.conformance.cli.operator import operator
-from kubeproof.conformance.cli.output import INTERNAL_ERROR, escape_what_cannot_be_written
+from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.prove import prove, spec
 from kubeproof.conformance.cli.record import record
 from kubeproof.conformance.cli.recorder import recorder
@@ -36,7 +36,8 @@ from kubeproof.conformance.cli.serve import serve
 from kubeproof.conformance.cli.show import export, report, show
 from kubeproof.conformance.cli.simulate import simulate
 from kubeproof.conformance.cli.verify import verify
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.results import COLOURED, printable
+from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
 
 INVALID_USE = 3
@@ -69,7 +70,12 @@ GROUPS = {
 
 def main() -> None:
     """Entry point. Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid, 4 internal error."""
-    escape_what_cannot_be_written()
+    with escape_standard_streams(trusted=COLOURED.values()):
+        sys.exit(_run())
+
+
+def _run() -> int | None:
+    code: int | None
     try:
         code = cli.main(standalone_mode=False)
     except click.ClickException as error:
@@ -88,7 +94,7 @@ def main() -> None:
     except Exception as error:
         click.echo(f"kubeproof: internal error, please report it: {type(error).__name__}: {printable(str(error))}", err=True)
         code = INTERNAL_ERROR
-    sys.exit(code)
+    return code
 
 
 class _ReaderGone(Exception):

@@ -9,7 +9,6 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from io import TextIOWrapper
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
 
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
@@ -24,13 +23,6 @@ if TYPE_CHECKING:
 INTERNAL_ERROR = 4
 WIDEST = 1000
 _OUR_BUG = "internal error, please report it: "
-
-
-def escape_what_cannot_be_written() -> None:
-    """Escape characters that the terminal's encoding lacks, instead of failing."""
-    for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, TextIOWrapper):
-            stream.reconfigure(errors="backslashreplace")
 
 
 def row(*cells: tuple[object, int]) -> str:

@@ -6,6 +6,8 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
+
 
 @contextmanager
 def progress() -> Iterator[Callable[[str], None] | None]:
@@ -16,5 +18,5 @@ def progress() -> Iterator[Callable[[str], None] | None]:
     from rich.console import Console
     from rich.text import Text
 
-    with Console(stderr=True).status("") as status:
-        yield lambda text: status.update(Text(text))
+    with Console(file=get_unescaped_stderr()).status("") as status:
+        yield lambda text: status.update(Text(escape(text)))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -10,16 +9,18 @@ from typing import TextIO
 
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.run.limits import resident_mb
+from kubeproof.conformance.run.terminal import get_unescaped_stderr
 
 EVERY_S = 0.2
 
 
 @contextmanager
-def progress_line(stream: TextIO = sys.stderr) -> Iterator[Callable[[Exploration], None] | None]:
+def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploration], None] | None]:
     """Show states, rate, depth, memory and an estimate in one line, which is rewritten in place and cleared at the end.
 
-    Yields None if the stream is not a terminal.
+    Yields None if the stream, by default standard error, is not a terminal.
     """
+    stream = stream or get_unescaped_stderr()
     if not stream.isatty():
         yield None
         return

@@ -18,6 +18,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from kubeproof.conformance.run.platforms import UNSUPPORTED, is_supported
+from kubeproof.conformance.run.terminal import escape
+
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
 
@@ -44,6 +47,7 @@ def kubeproof_recording(tmp_path: Path) -> Path:
 @pytest.fixture
 def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
     """A new cluster with RBAC in this process, to which KUBECONFIG points. Its Run is checked after the test."""
+    _require_support()
     from kubeproof.conformance.library.served import serve
     from kubeproof.conformance.run.verdict import InvalidInput
     from kubeproof.conformance.serve.background import IN_CLUSTER
@@ -57,7 +61,7 @@ def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
                 monkeypatch.delenv(name, raising=False)
             yield cluster
     except (AssertionError, InvalidInput) as error:
-        raise pytest.fail.Exception(str(error), pytrace=False) from None
+        raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)
@@ -72,7 +76,13 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     return done
 
 
+def _require_support() -> None:
+    if not is_supported():
+        pytest.fail(UNSUPPORTED, pytrace=False)
+
+
 def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
+    _require_support()
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.run.verdict import InvalidInput
     from kubeproof.conformance.scenarios.project import read_project
@@ -85,7 +95,7 @@ def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None)
         own = {id_ for name in (*outcome.properties, *outcome.not_judged) for id_ in find_ids(name)}
         outcome.require(*(name for name in required if name in own))
     except (AssertionError, InvalidInput) as error:
-        raise pytest.fail.Exception(str(error), pytrace=False) from None
+        raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
     if required:
         test.user_properties.append((ABSENT, [name for name in required if name not in own]))
 

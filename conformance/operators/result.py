@@ -25,6 +25,7 @@ from kubeproof.conformance.run.extras import how_to_get
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import ENDED_EARLY, judged_as
+from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -105,7 +106,7 @@ def _group(campaign: Campaign, members: Sequence[Entry]) -> dict[str, Any]:
         group["file"] = path = str(Path(campaign.options.out, f"{group['id']}.txt"))
         events = (f"step {each.step}  {each.kind:<8}  {each.text}" for each in timeline(first.failure.record))
         with replacing(path) as file:
-            file.write("\n".join([_caused(group), str(group["replay"]), "", *events, ""]).encode(errors="replace"))
+            file.write(escape("\n".join([_caused(group), str(group["replay"]), "", *events, ""])).encode(errors="replace"))
     return group
 
 

@@ -20,6 +20,7 @@ Lines = Callable[[Result], list[str]]
 SKIPPED_MAX = 10
 """The line about skipped files names at most so many."""
 _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
+COLOURED = {verdict: click.style(verdict.value.upper().ljust(8), fg=colour, bold=True) for verdict, colour in _COLOUR.items()}
 
 # Integers in the details of a result that are not amounts.
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "cache_lag_s"})
@@ -113,9 +114,8 @@ def title_of(result: Result) -> str:
 
 def coloured(verdict: Verdict) -> str:
     """A verdict, eight characters wide, and in colour on a terminal."""
-    text = verdict.value.upper().ljust(8)
     is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-    return click.style(text, fg=_COLOUR[verdict], bold=True) if is_coloured else text
+    return COLOURED[verdict] if is_coloured else click.unstyle(COLOURED[verdict])
 
 
 def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:

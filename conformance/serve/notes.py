@@ -10,6 +10,8 @@ import traceback
 from contextlib import suppress
 from pathlib import Path
 
+from kubeproof.conformance.run.terminal import escape
+
 LENGTH_MAX = select.PIPE_BUF
 """Bytes that are written at once, or not at all."""
 LOGGING = {
@@ -23,7 +25,7 @@ LOGGING = {
 
 def note(text: str) -> None:
     """Write one line."""
-    line = f"kubeproof serve: {' '.join(text.split())}".encode("utf-8", "backslashreplace")[: LENGTH_MAX - 1] + b"\n"
+    line = f"kubeproof serve: {escape(' '.join(text.split()))}".encode("utf-8", "backslashreplace")[: LENGTH_MAX - 1] + b"\n"
     with suppress(OSError, ValueError, AttributeError):  # it may be closed, or no file at all
         ready = select.poll()
         ready.register(sys.stderr, select.POLLOUT)
