@@ -9,9 +9,12 @@ _STORE = (
     "etcdctl endpoint hashkv --cluster -w json | kubeproof check -"
 )
 _WATCH = "Kubernetes does not allow this. Restart the API server of this watch, then the controllers that have used it."
+_BACKUP = "First take a backup: a snapshot of a healthy member, and a copy of each data directory."
+"""Advice that destroys data starts with this, and then names the evidence to get from the running cluster."""
 _DISK = (
-    "Raft does not allow this: the member was started from an old or empty data directory, or its disk has lost synced writes. "
-    "Remove it from the cluster, delete its data, and add it again."
+    f"Raft does not allow this: the member's data is old, empty or damaged. {_BACKUP} "
+    "Replace the member only if it still fails or differs, and the others have a quorum without it: "
+    "etcdctl endpoint status --cluster -w json | kubeproof check -"
 )
 _ADVICE = {
     "one_active_leader": (
@@ -31,7 +34,8 @@ _ADVICE = {
         "If it recurs, check that the ResourceQuota plugin is enabled."
     ),
     "revision_not_reused": (
-        "Kubernetes does not allow this. Restart all components, and restore with etcdutl --bump-revision --mark-compacted."
+        "Kubernetes does not allow this. If etcd was restored, restart all components, whose caches are stale. "
+        "At the next restore, take a backup first, and give etcdutl --bump-revision and --mark-compacted."
     ),
     "release_only_own": "client-go does not intend this. Update it in this component, or turn off ReleaseOnCancel.",
     "lease_takeover_after_expiry": (
@@ -48,12 +52,19 @@ _ADVICE = {
     "generation_counts_changes": (
         "Kubernetes does not allow this: controllers may ignore the change. Find out who writes to etcd without an API server."
     ),
-    "unique_cluster_ip": "Kubernetes does not allow this. Create one of the Services again.",
-    "election_safety": (
-        "Raft does not allow this: a member was started with --force-new-cluster or peers.json while the others were running. "
-        "Stop one side, delete its data, and add its members again."
+    "unique_cluster_ip": (
+        "Kubernetes does not allow this. First take a backup of both Services with kubectl get -o yaml. "
+        "If they still have the same address, create one of them again."
     ),
-    "same_hash": "etcd does not allow this. Find the member that differs with etcdctl endpoint hashkv --cluster, and replace it.",
+    "election_safety": (
+        "Raft does not allow this in one cluster. The usual cause is --force-new-cluster or peers.json on one member while the "
+        "others run. First take a backup of both sides: each may have writes that the other lacks. Only if their member lists "
+        "confirm the split, stop one side and add its members to the other again."
+    ),
+    "same_hash": (
+        "etcd does not allow this. First take a backup of each member: the one that reports it may be intact. "
+        "Replace a member only if its hash differs from that of a majority: etcdctl endpoint hashkv --cluster"
+    ),
     "vote_up_to_date": "Raft does not allow this. Update etcd, and compare its members with etcdctl endpoint hashkv --cluster.",
     "monotone_term": _DISK,
     "one_vote_per_term": _DISK,
@@ -62,7 +73,7 @@ _ADVICE = {
 
 
 def advice_on(property_: str) -> str:
-    """Two sentences or three."""
+    """Return a few sentences."""
     if rule := all_rules().get(property_):
         return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
     return _ADVICE.get(property_) or (_WATCH if property_.startswith("watch_") else _STORE)
